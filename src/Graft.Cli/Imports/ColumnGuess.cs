@@ -43,7 +43,7 @@ internal sealed class ColumnGuess
     /// <summary>Whether the values have another meaning with the other decimal separator, as 1,234 has.</summary>
     internal bool IsAmbiguous { get; private set; }
 
-    /// <summary>Whether the file gives too little evidence to read the values' commas without being told.</summary>
+    /// <summary>Whether the file gives too little evidence to read the values' commas without a flag.</summary>
     internal bool NeedsDecimalFlag { get; private set; }
 
     /// <summary>True or false if the values prove that the decimal separator is a comma or a point.</summary>

@@ -208,7 +208,7 @@ internal static class WebhookVerb
         CancellationToken cancellation
     )
     {
-        // Ask the leader, which is no witness and whose allowed hosts decide whether a message is sent.
+        // Ask the leader, which is never a witness and whose allowed hosts decide whether a message is sent.
         (Network.NodeAddress leader, _) = await ClusterChangeRetention.FindLeaderAsync(run, connection, cancellation);
         using var http = new NodeHttp(run, [leader]);
         using StringContent? content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
