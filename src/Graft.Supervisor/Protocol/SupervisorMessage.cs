@@ -12,6 +12,13 @@ internal enum SupervisorMessage : byte
     Log = 5,
     Executed = 6,
     Found = 7,
+
+    // The following kinds are sent only in protocol 2.
+    Database = 8,
+    Hint = 9,
+    Audit = 10,
+    Foreign = 11,
+    Failed = 12,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>
@@ -24,6 +31,7 @@ internal enum NodeMessage : byte
     Stop = 5,
     Execute = 6,
     SignalExecuted = 7,
+    Rules = 8,
 }
 
 /// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>
@@ -39,6 +47,12 @@ internal enum Finding : byte
 
     /// <summary>The application writes other files in this directory, which are not replicated.</summary>
     OtherFolder = 3,
+
+    /// <summary>
+    /// Interception is limited, for example because the application can't be traced. The text is a complete message.
+    /// Sent only in protocol 2.
+    /// </summary>
+    Limitation = 4,
 }
 
 /// <summary>The severity of a line for the node's log.</summary>

@@ -1,0 +1,54 @@
+namespace Graft.Supervisor;
+
+/// <summary>
+/// The databases of a run, and the files that may become databases. Decides the application's calls on their files.
+/// Single-threaded.
+/// </summary>
+/// <remarks>
+/// A real path is absolute, and has neither symbolic links nor a null terminator. A signal can make the kernel repeat a
+/// call, so every method must tolerate the same call twice.
+/// </remarks>
+internal interface IGuardedDatabases
+{
+    /// <summary>Whether <see cref="Poll"/> needs to run again within a few milliseconds.</summary>
+    bool IsUnsettled { get; }
+
+    /// <summary>Finds the database that an existing file belongs to.</summary>
+    bool TryFind(FileIdentity file, out int database, out FileRole role);
+
+    /// <summary>
+    /// Finds the database whose file the application is about to open for writing. The file needn't exist. A file that
+    /// may become a database is added.
+    /// </summary>
+    bool TryFind(ReadOnlySpan<byte> realPath, int openFlags, out int database, out FileRole role);
+
+    /// <summary>Responds to a call, now or later.</summary>
+    void Handle(int database, in HeldCall call);
+
+    /// <summary>
+    /// Stops guarding all databases at or below a path, because the application is about to delete, rename, replace or
+    /// truncate the path. Returns true if there are none, and false if one is in use.
+    /// </summary>
+    bool TryRelease(ReadOnlySpan<byte> realPath);
+
+    /// <summary>Handles the node's decision. Returns false if no database is waiting for this number.</summary>
+    bool Decide(ulong number, bool isAccepted);
+
+    /// <summary>Sets whether the cluster has a quorum.</summary>
+    void SetMajority(bool hasMajority);
+
+    /// <summary>Performs periodic work. Called at least once a second.</summary>
+    void Poll();
+
+    /// <summary>Sends pending messages. Called when the node can accept messages again.</summary>
+    void Send();
+
+    /// <summary>
+    /// Returns whether a file has become a database. Until then, the application may duplicate its descriptors, map it
+    /// and link it like any other file.
+    /// </summary>
+    bool IsPromoted(int database);
+
+    /// <summary>Returns the real path of a database's main file.</summary>
+    string PathOf(int database);
+}

@@ -1,0 +1,20 @@
+namespace Graft.Supervisor;
+
+/// <summary>
+/// What a process of the run is about to do with a file in a replicated directory. The values are the flags of a
+/// <see cref="SupervisorMessage.Hint"/> message.
+/// </summary>
+internal enum HintKind : ushort
+{
+    /// <summary>The process opens the file for writing, without <c>O_APPEND</c>.</summary>
+    Opened = 1,
+    OpenedToAppend = 2,
+
+    /// <summary>The process calls <c>fsync</c> or <c>fdatasync</c> on the file or directory.</summary>
+    Synced = 3,
+
+    /// <summary>The process deletes the file or directory, or renames it to another path.</summary>
+    Removing = 4,
+    Promoted = 5,
+    Released = 6,
+}
