@@ -140,6 +140,33 @@ public sealed record NodeVitals
     /// <summary>How many database files on this machine have contents that the cluster may lack.</summary>
     internal long? ProgramUnreplicatedFiles { get; init; }
 
+    /// <summary>The newest version of the page group's commands that the node can apply. Null before 0.3.0.</summary>
+    internal long? ProgramRules { get; init; }
+
+    /// <summary>The application's state on this machine. Null if there is no application, and before 0.3.0.</summary>
+    internal ProgramState? ProgramState { get; init; }
+
+    /// <summary>How many times the application has failed on this machine since the node started.</summary>
+    internal long? ProgramRestarts { get; init; }
+
+    /// <summary>The number of consecutive failures on this machine. A stable run resets the count.</summary>
+    internal long? ProgramFailures { get; init; }
+
+    /// <summary>The time since the application's last failure on this machine, or null if there was none.</summary>
+    internal TimeSpan? ProgramFailedAgo { get; init; }
+
+    /// <summary>The reason for that failure. Never contains the application's output, which may be secret.</summary>
+    internal string ProgramFailure { get; init; } = "";
+
+    /// <summary>The replicated directories, in the format of <see cref="ProgramDatabases"/>.</summary>
+    internal string ProgramRoots { get; init; } = "";
+
+    /// <summary>The size of the changes to replicated directories that aren't in the log yet.</summary>
+    internal long? ProgramPendingBytes { get; init; }
+
+    /// <summary>Why the application's files can't be replicated, and what to do. Empty if they can.</summary>
+    internal string ProgramFileProblem { get; init; } = "";
+
     /// <summary>The node's wall-clock time.</summary>
     public DateTimeOffset? Clock { get; init; }
 
@@ -256,6 +283,9 @@ public sealed record NodeVitals
             ExecutorProblem,
             RefusedCommand,
             WebhookTrouble,
+            ProgramFailure,
+            ProgramRoots,
+            ProgramFileProblem,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -299,6 +329,12 @@ public sealed record NodeVitals
             ChangesBytes,
             Webhooks,
             WebhooksNotAllowed,
+            ProgramRules,
+            (long?)ProgramState,
+            ProgramRestarts,
+            ProgramFailures,
+            ProgramFailedAgo?.Ticks,
+            ProgramPendingBytes,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -371,6 +407,9 @@ public sealed record NodeVitals
             FirstText + 14 => vitals with { ExecutorProblem = text },
             FirstText + 15 => vitals with { RefusedCommand = text },
             FirstText + 16 => vitals with { WebhookTrouble = text },
+            FirstText + 17 => vitals with { ProgramFailure = text },
+            FirstText + 18 => vitals with { ProgramRoots = text },
+            FirstText + 19 => vitals with { ProgramFileProblem = text },
             _ => vitals,
         };
 
@@ -419,6 +458,15 @@ public sealed record NodeVitals
             36 => vitals with { ChangesBytes = number },
             37 => vitals with { Webhooks = number },
             38 => vitals with { WebhooksNotAllowed = number },
+            39 => vitals with { ProgramRules = number },
+            40 when number <= (long)Network.ProgramState.Maintenance => vitals with
+            {
+                ProgramState = (ProgramState)number,
+            },
+            41 => vitals with { ProgramRestarts = number },
+            42 => vitals with { ProgramFailures = number },
+            43 => vitals with { ProgramFailedAgo = new TimeSpan(number) },
+            44 => vitals with { ProgramPendingBytes = number },
             _ => vitals,
         };
 
