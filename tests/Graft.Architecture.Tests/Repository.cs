@@ -38,7 +38,7 @@ internal static class Repository
             "Graft.Consensus",
         ],
         ["Graft.Grpc"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
-        ["Graft.DatabasePages"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        ["Graft.DatabasePages"] = ["Graft", "Graft.Pages", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
         ["Graft.Programs"] =
         [
             "Graft.DatabasePages",
@@ -284,7 +284,7 @@ internal static class Repository
             "Verbs",
             ".",
         ],
-        ["Graft.DatabasePages"] = ["Commands", "Catalog", "Files", "Images", "Store", ".", "Writing"],
+        ["Graft.DatabasePages"] = ["Contracts", "Commands", "Catalog", "Files", "Images", "Store", ".", "Writing"],
         ["Graft.Pages"] =
         [
             ".",

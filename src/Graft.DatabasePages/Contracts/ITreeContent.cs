@@ -1,0 +1,16 @@
+using Graft.Pages;
+
+namespace Graft.DatabasePages;
+
+/// <summary>The contents of one entry as of one log entry. Not thread-safe.</summary>
+internal interface ITreeContent : IDisposable
+{
+    TreeEntry Entry { get; }
+
+    /// <summary>The pages of a database, or null for any other kind of entry.</summary>
+    IPageSource? Pages { get; }
+
+    /// <summary>Reads bytes. The buffer is filled unless the contents end first.</summary>
+    /// <returns>The number of bytes read.</returns>
+    int Read(long offset, Span<byte> to);
+}
