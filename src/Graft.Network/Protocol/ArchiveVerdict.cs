@@ -32,12 +32,30 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
             _ => "unverified",
         };
 
+    /// <summary>
+    /// Whether a node archives the <c>graft run</c> application's data. Nodes of <c>graft start</c> and of version
+    /// 0.2.0 archive only their own SQL database, which the application doesn't use.
+    /// </summary>
+    internal static bool ArchivesProgram(NodeVitals node) =>
+        node.Program.Length > 0 && node.ArchiveReadBack is not null;
+
     /// <param name="nodes">The vitals of the members that responded.</param>
     internal static ArchiveVerdict Of(IReadOnlyList<NodeVitals> nodes)
     {
         if (nodes.FirstOrDefault(static node => node.Archive.Length > 0) is not { } first)
         {
             return new(ArchiveState.Off, "");
+        }
+
+        bool hasProgram = nodes.Any(static node => node.Program.Length > 0);
+        if (hasProgram && nodes.Any(static node => node.Archive.Length > 0 && !ArchivesProgram(node)))
+        {
+            return new(ArchiveState.Failing, first.Archive)
+            {
+                Why =
+                    "Some nodes archive only their own SQL database, and not the application's data. Upgrade them to "
+                    + "version 0.3.0 and start them with graft run, or remove their archive setting.",
+            };
         }
 
         // Each object has one writer. So if two nodes have read everything from storage that is evidently shared, each
@@ -54,7 +72,7 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
             Until = oldest?.ArchiveUntil,
             Lag = isVerified ? FindLag(nodes, readers, oldest?.ArchiveEntry) : null,
         };
-        NodeVitals[] withData = [.. nodes.Where(static node => !node.IsWitness)];
+        NodeVitals[] withData = [.. nodes.Where(node => !node.IsWitness && node.Program.Length > 0 == hasProgram)];
         (ArchiveState state, string why) =
             nodes.FirstOrDefault(static node => node.ArchiveTrouble.Length > 0) is { } failing
                 ? (ArchiveState.Failing, failing.ArchiveTrouble)

@@ -22,6 +22,9 @@ internal sealed class CallService(
     // Leaves space for the few bytes that precede the result in a reply.
     private const int ResultBytesMax = WireLimits.CallBodyBytesMax - 64;
 
+    /// <inheritdoc cref="NodeSeams.Router"/>
+    internal ICallRouter? Router { get; init; }
+
     internal async ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
         if (runtime.Find(request.Group) is not { } group)
@@ -133,8 +136,13 @@ internal sealed class CallService(
         }
 
         // Copy the command, because the connection owns the request body.
-        ReadOnlyMemory<byte> command = call.Command.ToArray();
-        command = GuardOf(request)?.AdmitWrite(request.Caller, call.Form, command) ?? command;
+        ReadOnlyMemory<byte> sent = call.Command.ToArray();
+        ReadOnlyMemory<byte> command = GuardOf(request)?.AdmitWrite(request.Caller, call.Form, sent) ?? sent;
+        if (Router is { } router && call.Form == WriteForm.Command && request.Caller.Node is null)
+        {
+            await router.CheckWriteAsync(group.Id, sent, request.Remaining, cancellation);
+        }
+
         bool isAtEnd = request.Hops >= HopsMax;
         WriteOptions options = call.Options with
         {
@@ -179,7 +187,12 @@ internal sealed class CallService(
 
         try
         {
-            QueryResult result = await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
+            QueryResult? routed =
+                Router is { } router && query is { } admitted
+                    ? await router.TryReadAsync(group.Id, admitted, call.Consistency, request.Remaining, cancellation)
+                    : null;
+            QueryResult result =
+                routed ?? await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
             return result.Answer.Length <= ResultBytesMax
                 ? Done(ReadReply.Encode(result)) with
                 {

@@ -35,6 +35,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     private readonly Forwarder _forwarder;
     private readonly LeaderRequests _leaderRequests;
     private readonly MemberReports _reports;
+    private readonly ICallRouter? _router;
     private readonly NodeAddresses _addresses;
     private readonly GroupRequests _groupRequests;
     private readonly NodeRemovals _removals;
@@ -74,6 +75,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
         _removals = new NodeRemovals(runtime, seams.Disk);
+        _router = seams.Router;
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.Join.Count > 0, stopping);
         _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
@@ -453,7 +455,10 @@ public sealed partial class GraftNode : IAsyncDisposable
         );
         _removals.Recall();
         await _network.StartAsync(
-            new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification),
+            new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification)
+            {
+                Router = _router,
+            },
             cancellation
         );
         _runtime.Events?.SetName(Id, _addresses.Announced);

@@ -33,6 +33,9 @@ public sealed record NodeSeams
     /// </summary>
     public INodeGuard? Guard { get; init; }
 
+    /// <summary>Redirects client requests to other groups. Null if each group serves its own requests.</summary>
+    internal ICallRouter? Router { get; init; }
+
     /// <summary>
     /// Gets the scheduler that decides when slow commands are appended to the log. If null, they are appended
     /// immediately.
