@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Consensus;
 
 namespace Graft.DatabasePages;
 
@@ -57,12 +58,7 @@ internal readonly record struct TreePath(ReadOnlyMemory<byte> Bytes)
 
     public bool Equals(TreePath other) => Bytes.Span.SequenceEqual(other.Bytes.Span);
 
-    public override int GetHashCode()
-    {
-        var hash = new HashCode();
-        hash.AddBytes(Bytes.Span);
-        return hash.ToHashCode();
-    }
+    public override int GetHashCode() => unchecked((int)Crc32C.Of(Bytes.Span));
 
     /// <summary>Decodes the path as UTF-8, with replacement characters for invalid bytes.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);

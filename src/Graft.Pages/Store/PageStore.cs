@@ -151,6 +151,9 @@ internal sealed class PageStore : IDisposable
     /// <exception cref="KeyNotFoundException">There is no such file.</exception>
     internal IPageFile File(int id) => _writer.File(id);
 
+    /// <summary>Fills consecutive pages of a file with zeros, which take almost no space in the journal.</summary>
+    internal void Zero(int id, uint first, uint count) => _writer.File(id).Zero(first, count);
+
     /// <summary>Adds an empty file to the open transaction.</summary>
     internal void Create(int id, int pageSize)
     {

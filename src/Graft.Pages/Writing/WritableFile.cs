@@ -62,15 +62,7 @@ internal sealed class WritableFile(StoreWriter writer, PageReader reader, Genera
 
         for (; PageCount > count; PageCount--)
         {
-            int position = Dirty.Find(this, PageCount);
-            if (position >= 0)
-            {
-                Dirty.Remove(position);
-            }
-            else
-            {
-                SubtractHash(reader.HashUncommitted(generation, PageCount));
-            }
+            Forget(PageCount);
         }
 
         // Each new page gets a frame, which hides whatever the page held before an earlier truncation.
@@ -81,12 +73,41 @@ internal sealed class WritableFile(StoreWriter writer, PageReader reader, Genera
         }
     }
 
+    /// <summary>Fills consecutive pages with zeros. The journal records such pages without their images.</summary>
+    internal void Zero(uint first, uint count)
+    {
+        ThrowIfUnusable();
+        ArgumentOutOfRangeException.ThrowIfZero(first);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(first - 1L + count, PageCount, nameof(count));
+        for (uint done = 0; done < count; done++)
+        {
+            _changedAt = writer.NoteChange();
+            writer.MakeSpace(0);
+            Forget(first + done);
+            Dirty.Add(this, first + done);
+        }
+    }
+
     internal void AddHash(ulong hash) => _checksum = unchecked(_checksum + hash);
 
     internal void SubtractHash(ulong hash) => _checksum = unchecked(_checksum - hash);
 
     /// <summary>Makes further use an error, after the file was replaced, deleted or rolled back.</summary>
     internal void Detach() => _isDetached = true;
+
+    // Takes a page's current contents out of the checksum and out of the buffer.
+    private void Forget(uint page)
+    {
+        int position = Dirty.Find(this, page);
+        if (position >= 0)
+        {
+            Dirty.Remove(position);
+        }
+        else
+        {
+            SubtractHash(reader.HashUncommitted(generation, page));
+        }
+    }
 
     private Span<byte> Change(uint page, int bufferBytes, bool keepsContents)
     {

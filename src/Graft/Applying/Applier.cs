@@ -78,6 +78,10 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _disk is { FollowsClock: true };
 
+    /// <inheritdoc cref="IDiskStateMachine.HaltsOlderReleases"/>
+    internal bool HaltsOlderReleases(ReadOnlyMemory<byte> command) =>
+        _disk is { } disk && disk.HaltsOlderReleases(command);
+
     /// <summary>Batches entries before they are submitted. Null if entries must not be delayed.</summary>
     internal ApplyDelay? Delay => _disk is { IsUnreadOnFollowers: true } ? _queue.Delay : null;
 

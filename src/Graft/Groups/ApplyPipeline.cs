@@ -106,6 +106,9 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _applier.FollowsClock;
 
+    /// <inheritdoc cref="IDiskStateMachine.HaltsOlderReleases"/>
+    internal bool HaltsOlderReleases(ReadOnlyMemory<byte> command) => _applier.HaltsOlderReleases(command);
+
     /// <inheritdoc cref="IExecutingStateMachine.WhyNotSwitch"/>
     internal string? WhyNotSwitch =>
         _applier.Executing is { } machine

@@ -280,7 +280,10 @@ internal sealed class WriteProposer
             options.Sequence,
             options.AnsweredBelow,
             session
-        );
+        )
+        {
+            HaltsOlderReleases = write.Form == WriteForm.Command && _apply.HaltsOlderReleases(write.Command),
+        };
         Memory<byte> payload = block.Take(write.Size);
         envelope.Write(write.Command.Span, payload.Span);
         return payload;

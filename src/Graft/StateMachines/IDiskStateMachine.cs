@@ -108,6 +108,13 @@ public interface IDiskStateMachine : IStateMachine
     internal bool IsUnreadOnFollowers => false;
 
     /// <summary>
+    /// Returns whether releases before 0.3.0 must halt at a command, because their state machine would reject the
+    /// command and continue with a diverged state. Called on the leader, and must return immediately.
+    /// </summary>
+    /// <param name="command">The command.</param>
+    internal bool HaltsOlderReleases(ReadOnlyMemory<byte> command) => false;
+
+    /// <summary>
     /// Returns whether a command must be applied in a separate transaction. The result must depend only on the command.
     /// </summary>
     /// <param name="command">The command.</param>

@@ -83,6 +83,36 @@ public sealed class PageStoreTests
     }
 
     [Fact]
+    public void Zeroing_covers_committed_spilled_and_buffered_pages_and_survives_a_restart()
+    {
+        ulong zeros;
+        using (PageStore store = OpenWithPages(200))
+        {
+            zeros = store.File(0).Checksum;
+            for (uint page = 1; page <= 200; page++)
+            {
+                store.File(0).Modify(page).Fill(7);
+                if (page == 50)
+                {
+                    store.Commit(new LogIndex(2), [], []);
+                }
+            }
+
+            using PagePin before = store.Pin(PinKind.Protected);
+
+            store.Zero(0, 1, 200);
+            store.Commit(new LogIndex(3), [], []);
+
+            Assert.Equal(7, FirstByte(before, 1));
+        }
+
+        using var reopened = PageStore.Open(_disk, "pages", Small);
+        using PagePin after = reopened.Pin(PinKind.Protected);
+        Assert.Equal((3UL, zeros), (after.Version.Applied.Value, after.Version.File(0).Checksum));
+        Assert.All(Enumerable.Range(1, 200), page => Assert.Equal(0, FirstByte(after, (uint)page)));
+    }
+
+    [Fact]
     public void A_rollback_frees_the_spilled_pages()
     {
         using PageStore store = OpenWithPages(100);
