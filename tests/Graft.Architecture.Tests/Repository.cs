@@ -284,7 +284,7 @@ internal static class Repository
             "Verbs",
             ".",
         ],
-        ["Graft.DatabasePages"] = ["Contracts", "Commands", "Catalog", "Files", "Images", "Store", ".", "Writing"],
+        ["Graft.DatabasePages"] = ["Contracts", "Commands", "Catalog", "Files", "Images", "Store", ".", "Writing", "Sync"],
         ["Graft.Pages"] =
         [
             ".",
@@ -299,7 +299,7 @@ internal static class Repository
             "Maintenance",
             "Store",
         ],
-        ["Graft.Programs"] = ["Forwarding", "Links", "Running", "Commands", "."],
+        ["Graft.Programs"] = ["Forwarding", "Links", "Directories", "Running", "Commands", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],

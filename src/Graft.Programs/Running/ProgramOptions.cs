@@ -11,6 +11,12 @@ internal sealed record ProgramOptions
     /// <summary>The application's SQLite files.</summary>
     internal required IReadOnlyList<ProgramDatabase> Databases { get; init; }
 
+    /// <summary>The replicated directories.</summary>
+    internal IReadOnlyList<ProgramRoot> Roots { get; init; } = [];
+
+    /// <summary>The gitignore patterns of the paths in <see cref="Roots"/> that aren't replicated.</summary>
+    internal IReadOnlyList<string> Excludes { get; init; } = [];
+
     /// <summary>The ports on which this machine accepts requests for the application.</summary>
     internal IReadOnlyList<AppProxyOptions> Doors { get; init; } = [];
 

@@ -1,0 +1,22 @@
+namespace Graft.DatabasePages;
+
+/// <summary>An operation that is about to happen to a file. The values are part of the supervisor's protocol.</summary>
+internal enum FileHint : byte
+{
+    /// <summary>The process opens the file for writing, without <c>O_APPEND</c>.</summary>
+    Opened = 1,
+
+    OpenedToAppend = 2,
+
+    /// <summary>The process calls <c>fsync</c> or <c>fdatasync</c>.</summary>
+    Synced = 3,
+
+    /// <summary>The process deletes or renames the file or directory.</summary>
+    Removing = 4,
+
+    /// <summary>The file is a database from now on, so only its transactions replicate it.</summary>
+    Promoted = 5,
+
+    /// <summary>The database is an ordinary file from now on.</summary>
+    Released = 6,
+}

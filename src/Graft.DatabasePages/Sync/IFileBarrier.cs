@@ -1,0 +1,13 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Orders a database commit after the files that the application wrote before it. Thread-safe.</summary>
+internal interface IFileBarrier
+{
+    /// <summary>
+    /// Waits until every file that was closed, renamed or fsynced before this call is on a majority. Completes
+    /// synchronously if no such file is pending.
+    /// </summary>
+    /// <returns>Null on success. Otherwise the reason for the failure, and the commit must be rejected.</returns>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    ValueTask<string?> WaitAsync(CancellationToken cancellation);
+}

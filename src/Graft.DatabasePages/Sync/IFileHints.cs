@@ -1,0 +1,11 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Receives the file operations that the supervisor sees and inotify doesn't report. Thread-safe.</summary>
+internal interface IFileHints
+{
+    /// <summary>Records a hint. Hints must be added in order, and before the barrier of any later commit.</summary>
+    /// <param name="hint">The operation.</param>
+    /// <param name="process">The ID of the calling process, or 0 if the hint has none.</param>
+    /// <param name="path">The file. Its bytes are retained. A path outside the directories is ignored.</param>
+    void Add(FileHint hint, int process, TreePath path);
+}
