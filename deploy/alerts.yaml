@@ -90,6 +90,29 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "A webhook has stopped, is lagging or keeps failing: run graft webhook list" }
 
+      # The next four rules apply only to graft run. A repair or a restore doesn't count as an outage.
+      - alert: GraftApplicationDown
+        expr: max by (job) (graft_program_up + graft_program_maintenance) == 0
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "The application isn't healthy on any machine: run graft doctor" }
+
+      - alert: GraftApplicationCrashLoop
+        expr: sum by (job) (increase(graft_program_restarts_total[15m])) > 2
+        labels: { severity: ticket }
+        annotations: { summary: "The application has failed repeatedly in the last 15 minutes: run graft status" }
+
+      - alert: GraftApplicationFilesFailing
+        expr: graft_program_files_failing == 1
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} can't replicate the application's files: run graft doctor" }
+
+      - alert: GraftApplicationFilesSetAside
+        expr: graft_program_files_set_aside > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has files with data that the cluster may lack: graft doctor shows how to adopt them" }
+
       # The archive metrics exist only on nodes with --archive. Nodes apply a grace period, so this rule needs none.
       - alert: GraftArchiveFailing
         expr: graft_archive_failing > 0

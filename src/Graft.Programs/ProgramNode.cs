@@ -26,6 +26,8 @@ internal sealed class ProgramNode : IAsyncDisposable
     private readonly PageStateMachine _machine;
     private readonly ProgramFiles _files;
     private readonly ProgramBackup _backup;
+    private readonly ProgramHealth _health = new(TimeProvider.System);
+    private readonly ProgramOutput _output = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly List<AppProxy> _proxies = [];
     private readonly ILogger _logger;
@@ -34,6 +36,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private AppLocator? _locator;
     private GraftGroup? _pages;
     private ProgramHost? _host;
+    private ProgramMeter? _meter;
     private Task _running = Task.CompletedTask;
 
     private ProgramNode(ProgramOptions options, ILogger logger)
@@ -51,7 +54,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     /// <summary>Completes if this node has become permanently unable to run the application.</summary>
     internal Task<Exception> Failed => _failed.Task;
 
-    private bool IsUp => _host is { Running: not null };
+    private bool IsUp => _host is { Runner.Running: not null };
 
     /// <summary>
     /// Returns the subdirectory of a node's data directory that holds the node's copy of the application's databases.
@@ -89,6 +92,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await EndProgramAsync();
+        _meter?.Dispose();
         _locator?.Dispose();
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _machine.DisposeAsync();
@@ -108,7 +112,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _proxies.Clear();
         await _stop.CancelAsync();
         await _running;
-        return _host?.ExitCode ?? 0;
+        return _host?.Runner.ExitCode ?? 0;
     }
 
     private async Task BeginAsync(ServerOptions server, CancellationToken cancellation)
@@ -134,6 +138,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         // snapshot.
         server.ConfigureNode += static node => node.TrailingEntries = TrailingEntries;
         _server = await GraftServer.StartAsync(server, parts, cancellation);
+        _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()));
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {
             _proxies.Add(await AppProxy.OpenAsync(rule, mode, _options.Proxies, _locator!, _logger, cancellation));
@@ -182,21 +187,24 @@ internal sealed class ProgramNode : IAsyncDisposable
 
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
-        var host = new ProgramHost(_options, Server.Node, pages, _files, machines, _logger)
+        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, machines, _logger);
+        var runner = new ProgramRunner(_options, pages, _files, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),
         };
+        var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger);
         _host = host;
-        await using ExecEndpoint? commands = OpenExecEndpoint(host);
+        var router = new ExecRouter(Server.Node.Id, pages, host, machines, _health);
+        await using ExecEndpoint? commands = OpenExecEndpoint(router);
         await host.RunAsync(_stop.Token);
     }
 
     // Failing to set up graft exec must not keep the application from running.
-    private ExecEndpoint? OpenExecEndpoint(ProgramHost host)
+    private ExecEndpoint? OpenExecEndpoint(ExecRouter router)
     {
         try
         {
-            return new ExecEndpoint(_options.Home, () => host.Running, FindOtherMachineAsync);
+            return new ExecEndpoint(_options.Home, router.ServeAsync);
         }
         catch (IOException exception)
         {
@@ -232,25 +240,18 @@ internal sealed class ProgramNode : IAsyncDisposable
         return null;
     }
 
-    private async Task<string?> FindOtherMachineAsync()
-    {
-        GroupStatus status = await Server.Node.Group().StatusAsync();
-        return _pages?.Leader is { } leader && leader != Server.Node.Id
-            ? status.Peers.FirstOrDefault(peer => peer.Node == leader)?.Address?.ToString() ?? leader.ToString()
-            : null;
-    }
-
     private NodeVitals Describe(NodeVitals vitals)
     {
         vitals = vitals with { IsProgramUp = IsUp, Program = Path.GetFileName(_options.Command[0]) };
+        vitals = _health.Describe(vitals);
         if (_host is not { } host)
         {
             return vitals;
         }
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
-        string[] notes = [host.StartError, aboutFiles, host.Findings.ToString(), MissingPages];
-        return host.DescribeFiles(vitals) with
+        string[] notes = [_health.Note, aboutFiles, host.Runner.Findings.ToString(), MissingPages];
+        return host.Placement.DescribeFiles(vitals) with
         {
             ProgramUnreplicatedFiles = unreplicated,
             ProgramNotes = string.Join('\n', notes.Where(static note => note.Length > 0)),

@@ -281,10 +281,22 @@ internal static class Repository
             "Diagnosis",
             "Shell",
             "Demo",
+            "Trial",
             "Verbs",
             ".",
         ],
-        ["Graft.DatabasePages"] = ["Contracts", "Commands", "Catalog", "Files", "Images", "Store", ".", "Writing", "Sync"],
+        ["Graft.DatabasePages"] =
+        [
+            "Contracts",
+            "Commands",
+            "Catalog",
+            "Files",
+            "Images",
+            "Store",
+            ".",
+            "Writing",
+            "Sync",
+        ],
         ["Graft.Pages"] =
         [
             ".",
@@ -299,7 +311,7 @@ internal static class Repository
             "Maintenance",
             "Store",
         ],
-        ["Graft.Programs"] = ["Forwarding", "Links", "Directories", "Running", "Commands", "."],
+        ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],

@@ -33,7 +33,12 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     }
 
     /// <summary>The state of the archive, according to the members that responded.</summary>
-    internal ArchiveVerdict Archive
+    internal ArchiveVerdict Archive => ArchiveVerdict.Of(Nodes);
+
+    /// <summary>The state of the <c>graft run</c> application, or null if there is none.</summary>
+    internal ProgramVerdict? Program => ProgramVerdict.Of(Nodes);
+
+    private List<NodeVitals> Nodes
     {
         get
         {
@@ -43,7 +48,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
                 nodes.Add(row.Vitals);
             }
 
-            return ArchiveVerdict.Of(nodes);
+            return nodes;
         }
     }
 

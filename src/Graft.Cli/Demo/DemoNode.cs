@@ -101,7 +101,7 @@ internal sealed class DemoNode : IAsyncDisposable
     /// <summary>
     /// Creates the start info to run this executable with other arguments and all three standard streams redirected.
     /// </summary>
-    private static ProcessStartInfo OwnProcess(IEnumerable<string> arguments)
+    internal static ProcessStartInfo OwnProcess(IEnumerable<string> arguments)
     {
         IReadOnlyList<string> command = OwnProgram.CommandFor(arguments);
         var start = new ProcessStartInfo(command[0], command.Skip(1))

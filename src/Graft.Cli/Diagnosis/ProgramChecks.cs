@@ -3,7 +3,7 @@ using Graft.Network;
 namespace Graft.Cli;
 
 /// <summary>
-/// Checks that the <c>graft run</c> application is running, and reports the nodes' notices about the application, such
+/// Checks that the <c>graft run</c> application is healthy, and reports the nodes' notices about the application, such
 /// as files that are not replicated.
 /// </summary>
 internal static class ProgramChecks
@@ -21,18 +21,38 @@ internal static class ProgramChecks
             return;
         }
 
-        string program = with[0].Vitals.Program;
-        if (Array.Find(with, static each => each.Vitals.IsProgramUp == true) is { Node: { } place })
-        {
-            checks.Add(CheckLevel.Ok, $"{program} is running on {place}");
-        }
-        else
-        {
-            checks.Add(CheckLevel.Fail, $"{program} is not running on any node");
-        }
-
+        ProgramVerdict verdict = ProgramVerdict.Of([.. with.Select(static each => each.Vitals)])!;
+        string program = verdict.Name;
+        string active = Array.Find(with, each => ReferenceEquals(each.Vitals, verdict.Active)).Node ?? "";
+        checks.Add(
+            verdict.State switch
+            {
+                ProgramState.Up => CheckLevel.Ok,
+                ProgramState.Starting or ProgramState.Maintenance => CheckLevel.Warn,
+                _ => CheckLevel.Fail,
+            },
+            $"{program} {verdict.Describe(active)}",
+            verdict.State == ProgramState.Failing
+                ? "the application's output is in that node's log. To repair the data, use graft exec or graft restore"
+                : "",
+            verdict.State == ProgramState.Failing ? "graft help run-health" : ""
+        );
         foreach ((string node, NodeVitals vitals) in with)
         {
+            if (vitals.ProgramFailures > 0)
+            {
+                checks.Add(CheckLevel.Warn, $"{program} {ProgramText.Failures(node, vitals)}", vitals.ProgramFailure);
+            }
+
+            if (vitals.ProgramFileProblem.Length > 0)
+            {
+                checks.Add(
+                    CheckLevel.Fail,
+                    $"{node} can't replicate the application's files",
+                    vitals.ProgramFileProblem
+                );
+            }
+
             foreach (string note in vitals.ProgramNotes.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
                 checks.Add(CheckLevel.Warn, $"{node}: {note}");

@@ -47,7 +47,7 @@ internal static class HealthFormatter
                 : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
-            + (OfProgram(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
+            + (ProgramText.Lines(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
             + OfProgramFiles(view, vitals)
             + OfTransactions(view, vitals)
             + OfChanges(leader)
@@ -108,23 +108,12 @@ internal static class HealthFormatter
                 + (leader.Webhooks is > 0 and { } count ? $"   {Words.Count(count, "webhook")}\n" : "\n")
             : "";
 
-    // Reports where the application is running. graft run is started on every machine, but runs the application on only
-    // one.
-    private static string OfProgram(MembersView view, MemberHealth vitals)
-    {
-        MemberView[] with = [.. view.Members.Where(member => vitals.Find(member.Node)?.Program.Length > 0)];
-        return with.Length == 0 ? ""
-            : with.FirstOrDefault(member => vitals.Find(member.Node)?.IsProgramUp == true) is { } host
-                ? $"application {PlainText.Of(vitals.Find(host.Node)!.Program)} is running on {NodeNames.Name(host)}\n"
-            : "application is not running on any node; run graft doctor for details\n";
-    }
-
     private static string OfProgramFiles(MembersView view, MemberHealth vitals) =>
         string.Concat(
             from member in view.Members
             let count = vitals.Find(member.Node)?.ProgramUnreplicatedFiles ?? 0
             where count > 0
-            select $"{NodeNames.Name(member)} has {Words.Count(count, "database file")} with data that may not be "
+            select $"{NodeNames.Name(member)} has {Words.Count(count, "file")} with data that may not be "
                 + "replicated; run graft doctor for details\n"
         );
 
@@ -212,6 +201,7 @@ internal static class HealthFormatter
     internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
     {
         ArchiveText.WriteJson(json, vitals.Archive);
+        ProgramText.WriteJson(json, vitals.Program);
         if (vitals.Find(view.Leader) is { } leader)
         {
             Write(json, "commitsPerSecond", leader.Commits is null ? null : PerSecond(leader));
@@ -311,6 +301,7 @@ internal static class HealthFormatter
             json.WriteBoolean("running", own.IsProgramUp == true);
             json.WriteString("notes", own.ProgramNotes);
             json.WriteNumber("unreplicatedFiles", own.ProgramUnreplicatedFiles ?? 0);
+            ProgramText.WriteHealth(json, own);
             json.WriteEndObject();
         }
 

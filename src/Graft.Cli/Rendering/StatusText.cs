@@ -66,10 +66,10 @@ internal static class StatusText
         ClusterHealth health = ClusterHealth.Of(view, vitals);
         ulong lag = view.Members.Length == 0 ? 0 : view.Members.Max(member => member.Lag);
         return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
-                + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
-        );
+                CultureInfo.InvariantCulture,
+                $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
+                    + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
+            ) + (vitals.Program is { } program ? $" application={program.Key}" : "");
     }
 
     internal static string Line(DateTimeOffset now, LeaderlessView view) =>

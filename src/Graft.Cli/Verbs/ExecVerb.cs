@@ -38,6 +38,8 @@ internal static class ExecVerb
                 "its commits are replicated. If the application is running on another machine,",
                 "graft exec prints a notice and exits with code 0 without running the command,",
                 "so you can use the same crontab on every machine.",
+                "If the application keeps failing, the command runs on this machine while the",
+                "application is stopped. With -q, a standby skips the command even then.",
                 "Only the application's user and root can use graft exec. The command runs as",
                 "the application's user.",
             ],
@@ -56,7 +58,7 @@ internal static class ExecVerb
             );
         }
 
-        ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)));
+        ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)), mayTakeOver: !run.IsQuiet);
         switch (reply.Kind)
         {
             case ExecOutcome.Ended:
@@ -147,12 +149,12 @@ internal static class ExecVerb
         }
     }
 
-    private static ExecReply Execute(string dataDirectory)
+    private static ExecReply Execute(string dataDirectory, bool mayTakeOver)
     {
         try
         {
             using var call = new ExecCall(ExecEndpoint.PathIn(dataDirectory));
-            return call.Run();
+            return call.Run(mayTakeOver);
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AccessDenied)
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using Graft.Network;
 using Graft.Programs;
 
@@ -50,6 +51,25 @@ internal static class RunVerb
         HelpName = "[host]:port=port",
     };
 
+    private static readonly Option<string?> Health = new("--health")
+    {
+        Description =
+            "Request this path from the application every 2 seconds. After 5 failures in a row, another machine "
+            + "takes over",
+        HelpName = "path",
+    };
+
+    private static readonly Option<string?> HealthGrace = new("--health-grace")
+    {
+        Description = "How long a starting application may take to pass --health (default 5m)",
+        HelpName = "time",
+    };
+
+    private static readonly Option<bool> Trial = new(TrialPlan.Flag)
+    {
+        Description = "Try the application on three temporary local nodes, with copies of the current directory",
+    };
+
     // Parsed only so that the error can explain why graft run doesn't support an archive.
     private static readonly Option<string?> Archive = new("--archive") { Hidden = true };
 
@@ -65,6 +85,8 @@ internal static class RunVerb
             Options = { Database, Listen, TrustProxy, ListenProxy, ListenBytes, Archive },
             Examples =
             [
+                "graft run --trial --database db.sqlite3 --listen :8000=8001 \\",
+                "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
                 "graft run --database db.sqlite3 --listen :8000=8001 \\",
                 "    -c 10.0.0.1:4000,10.0.0.2:4000,10.0.0.3:4000 --secret-file secret \\",
                 "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
@@ -80,7 +102,7 @@ internal static class RunVerb
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
-        foreach (Option option in StartVerb.OptionsOfNodes)
+        foreach (Option option in (Option[])[Health, HealthGrace, Trial, .. StartVerb.OptionsOfNodes])
         {
             verb.Options.Add(option);
         }
@@ -92,6 +114,33 @@ internal static class RunVerb
     internal static NodeStart Read(Invocation run)
     {
         RefuseArchive(run);
+        (string[] before, string[] command) = ReadCommand(run);
+        NodeAddress listen =
+            before is [var typed] ? SeedList.ReadOne(typed, "run")
+            : run.Seeds.Addresses is [var only] ? only
+            : OwnAddress.Find(run.Seeds.Addresses);
+        NodeStart start = StartVerb.Read(run, listen);
+        start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
+        NodeAddress[] machines = [.. run.Seeds.Addresses.Contains(listen) ? run.Seeds.Addresses : [listen]];
+        return start with { Unchanged = ReadProgram(run, command, machines, start.Server.DataDirectory!) };
+    }
+
+    /// <summary>Validates the command line of a trial, and builds those of its nodes.</summary>
+    internal static TrialPlan ReadTrial(Invocation run, string directory, Func<IPEndPoint, bool> isFree)
+    {
+        (string[] before, string[] command) = ReadCommand(run);
+        if (before is [var address])
+        {
+            throw Failure.Usage($"unexpected argument '{address}': {Trial.Name} chooses the nodes' addresses");
+        }
+
+        _ = ReadProgram(run, command, [], Path.Join(directory, "graft-data"));
+        _ = StartVerb.ReadElection(run);
+        return new TrialPlan(run.Typed, command, directory, isFree);
+    }
+
+    private static (string[] Before, string[] Command) ReadCommand(Invocation run)
+    {
         (string[] before, string[] command) = TrailingArguments.Split(run.Typed, Words);
         if (command.Length == 0 || before.Length > 1)
         {
@@ -103,30 +152,46 @@ internal static class RunVerb
             );
         }
 
-        NodeAddress listen =
-            before is [var typed] ? SeedList.ReadOne(typed, "run")
-            : run.Seeds.Addresses is [var only] ? only
-            : OwnAddress.Find(run.Seeds.Addresses);
-        NodeStart start = StartVerb.Read(run, listen);
-        start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
-        return start with
+        return (before, command);
+    }
+
+    private static ProgramOptions ReadProgram(Invocation run, string[] command, NodeAddress[] machines, string home) =>
+        new()
         {
-            Unchanged = new ProgramOptions
-            {
-                Command = command,
-                Databases = ReadDatabases(run.Typed.GetValue(Database) ?? []),
-                Doors =
-                [
-                    .. ReadListeners(run, Listen, ForwardMode.Http),
-                    .. ReadListeners(run, ListenProxy, ForwardMode.Proxy),
-                    .. ReadListeners(run, ListenBytes, ForwardMode.Bytes),
-                ],
-                Proxies = ReadProxies(run),
-                Machines = [.. run.Seeds.Addresses.Contains(listen) ? run.Seeds.Addresses : [listen]],
-                Supervisor = [.. OwnProgram.CommandFor(SuperviseVerb.Name)],
-                Home = start.Server.DataDirectory!,
-            },
+            Command = command,
+            Databases = ReadDatabases(run.Typed.GetValue(Database) ?? []),
+            Doors =
+            [
+                .. ReadListeners(run, Listen, ForwardMode.Http),
+                .. ReadListeners(run, ListenProxy, ForwardMode.Proxy),
+                .. ReadListeners(run, ListenBytes, ForwardMode.Bytes),
+            ],
+            Health = ReadHealth(run),
+            Proxies = ReadProxies(run),
+            Machines = machines,
+            Supervisor = [.. OwnProgram.CommandFor(SuperviseVerb.Name)],
+            Home = home,
         };
+
+    private static HealthCheck? ReadHealth(Invocation run)
+    {
+        TimeSpan? grace = run.Typed.GetValue(HealthGrace) is { } typed
+            ? Invocation.ReadDuration(typed, HealthGrace.Name)
+            : null;
+        if (run.Typed.GetValue(Health) is not { } text)
+        {
+            return grace is null ? null : throw Failure.Usage($"{HealthGrace.Name} requires {Health.Name}");
+        }
+
+        try
+        {
+            int? port = ReadListeners(run, Listen, ForwardMode.Http).FirstOrDefault()?.Rule.ProgramPort;
+            return HealthCheck.Parse(text, port) with { Grace = grace ?? HealthCheck.DefaultGrace };
+        }
+        catch (FormatException exception)
+        {
+            throw Failure.Usage($"{Health.Name}: {exception.Message.TrimEnd('.')}");
+        }
     }
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken cancellation)
@@ -134,6 +199,15 @@ internal static class RunVerb
         if (SuperviseVerb.WhyNot is { } reason)
         {
             throw Failure.Usage(reason, "graft help connect");
+        }
+
+        if (run.Typed.GetValue(Trial))
+        {
+            return await TrialRun.RunAsync(
+                run,
+                ReadTrial(run, Environment.CurrentDirectory, TrialPlan.IsFree),
+                cancellation
+            );
         }
 
         NodeStart start = Read(run);

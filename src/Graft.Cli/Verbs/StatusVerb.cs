@@ -19,7 +19,7 @@ internal static class StatusVerb
         {
             Description =
                 "Print a one-line summary. The exit code is 8 if a voter is down, a member is not applying writes, "
-                + "or the archive is failing or not verified yet",
+                + "the archive is failing or not verified yet, or the application of graft run isn't healthy",
         };
         var watch = new Option<bool>("--watch", "-w")
         {
@@ -58,12 +58,13 @@ internal static class StatusVerb
             bool isCheck = run.Typed.GetValue(check);
             await run.Terminal.ShowAsync(
                 isCheck && !run.IsJson
-                    ? $"{StatusText.Check(health, archive)}\n"
+                    ? $"{ProgramText.Check(StatusText.Check(health, archive), vitals.Program)}\n"
                     : Render(run, cluster, view, vitals, seen)
             );
 
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
-            return health.IsHealthy && archive.State is not (ArchiveState.Failing or ArchiveState.Unverified) ? 0
+            bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
+            return health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false } ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Graft.Supervisor;
 
 namespace Graft.Programs;
 
@@ -17,24 +16,21 @@ internal sealed class ExecEndpoint : IAsyncDisposable
 
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _ended = new();
-    private readonly Func<SupervisedProgram?> _running;
-    private readonly Func<Task<string?>> _elsewhere;
+    private readonly Func<Socket, CancellationToken, Task> _serve;
     private readonly string _path;
     private readonly Task _accepting;
 
     /// <param name="home">The node's data directory.</param>
-    /// <param name="running">Returns the application, or null if it is not running on this machine.</param>
-    /// <param name="elsewhere">Returns the machine that runs the application, if that is a different one.</param>
+    /// <param name="serve">Serves one connection, which is closed afterwards.</param>
     /// <param name="accept">Replaces <see cref="Socket.AcceptAsync(CancellationToken)"/> in tests.</param>
     /// <exception cref="IOException">The socket could not be created.</exception>
     internal ExecEndpoint(
         string home,
-        Func<SupervisedProgram?> running,
-        Func<Task<string?>> elsewhere,
+        Func<Socket, CancellationToken, Task> serve,
         Func<Socket, CancellationToken, ValueTask<Socket>>? accept = null
     )
     {
-        (_running, _elsewhere, _path) = (running, elsewhere, PathIn(home));
+        (_serve, _path) = (serve, PathIn(home));
         try
         {
             File.Delete(_path);
@@ -92,23 +88,7 @@ internal sealed class ExecEndpoint : IAsyncDisposable
     {
         using (caller)
         {
-            if (_running() is { } program)
-            {
-                program.Execute(caller);
-                return;
-            }
-
-            ExecReply reply = await _elsewhere() is { } machine
-                ? new ExecReply(ExecOutcome.Elsewhere, 0, machine)
-                : new ExecReply(ExecOutcome.Failed, 0, "The application is not running right now.");
-            try
-            {
-                await caller.SendAsync(reply.Encode());
-            }
-            catch (SocketException)
-            {
-                // The caller has disconnected.
-            }
+            await _serve(caller, _ended.Token);
         }
     }
 }

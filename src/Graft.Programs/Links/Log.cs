@@ -29,4 +29,10 @@ internal static partial class Log
 
     [LoggerMessage(1607, LogLevel.Information, "{What}")]
     internal static partial void Tells(ILogger logger, string what);
+
+    [LoggerMessage(1608, LogLevel.Error, "The application failed on this machine ({Failures} in a row). {Why}")]
+    internal static partial void Failed(ILogger logger, int failures, string why);
+
+    [LoggerMessage(1609, LogLevel.Warning, "Moving the application to {Machine}, because it fails on this machine.")]
+    internal static partial void Moves(ILogger logger, string machine);
 }

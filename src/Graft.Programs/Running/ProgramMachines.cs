@@ -24,13 +24,25 @@ internal sealed class ProgramMachines(
     /// current members.
     /// </param>
     /// <param name="cancellation">Cancels the operation.</param>
-    internal async Task<MachineFiles[]> AskAsync(NodeVitals own, bool isFirstStart, CancellationToken cancellation)
+    internal Task<MachineFiles[]> AskAsync(NodeVitals own, bool isFirstStart, CancellationToken cancellation) =>
+        AskAsync(own, isFirstStart, QueryTimeout, cancellation);
+
+    /// <summary>Collects the reports of the other members, without waiting long for those that are down.</summary>
+    internal async Task<MachineFiles[]> AskOthersAsync(CancellationToken cancellation) =>
+        [
+            .. (await AskAsync(new NodeVitals(), isFirstStart: false, QueryTimeout / 2, cancellation)).Where(machine =>
+                machine.Node != node.Id
+            ),
+        ];
+
+    private async Task<MachineFiles[]> AskAsync(
+        NodeVitals own,
+        bool isFirstStart,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
-        IReadOnlyList<MemberReport> reports = await node.AskMembersAsync(
-            GraftNode.DefaultGroup,
-            QueryTimeout,
-            cancellation
-        );
+        IReadOnlyList<MemberReport> reports = await node.AskMembersAsync(GraftNode.DefaultGroup, timeout, cancellation);
         GroupStatus status = await node.Group().StatusAsync();
         MachineFiles[] members =
         [

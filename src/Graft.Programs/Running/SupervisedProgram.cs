@@ -10,7 +10,7 @@ using SupervisorLogLevel = Graft.Supervisor.LogLevel;
 namespace Graft.Programs;
 
 /// <summary>One run of the application on this machine, including the supervisor process.</summary>
-internal sealed class SupervisedProgram : IAsyncDisposable
+internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 {
     // The lease duration as a fraction of the election timeout. Allows for clock drift between machines, as Raft leases
     // do.
@@ -24,6 +24,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     private static readonly TimeSpan EndMax = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CopyMax = TimeSpan.FromSeconds(1);
 
     private readonly ProgramOptions _options;
     private readonly PageRun _run;
@@ -31,6 +32,10 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     private readonly FileWarnings _findings;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task _copying = Task.CompletedTask;
+    private RunEnd? _end;
+    private volatile bool _hasQuorum = true;
     private Process? _process;
     private SupervisorLink? _link;
 
@@ -51,6 +56,21 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     /// <summary>Called as soon as clients must no longer reach the application.</summary>
     internal Action? Over { get; set; }
 
+    /// <summary>Completes when the supervisor starts the application. Never completes if the start fails.</summary>
+    internal Task Started => _started.Task;
+
+    /// <summary>Whether the supervisor has exited.</summary>
+    internal bool HasEnded => _ended.IsCancellationRequested;
+
+    /// <summary>Whether the last renewal of the lease succeeded.</summary>
+    internal bool HasQuorum => _hasQuorum;
+
+    /// <summary>Why the run failed, if there is a better explanation than the exit code.</summary>
+    internal string? Failure => Volatile.Read(ref _end) is { IsFailure: true } end ? end.Reason : null;
+
+    /// <summary>Why the application was killed through no fault of its own or of this machine, or null.</summary>
+    internal string? Interruption => Volatile.Read(ref _end) is { IsFailure: false } end ? end.Reason : null;
+
     private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor is not connected.");
 
     /// <summary>Starts the supervisor, which starts the application after receiving the first lease.</summary>
@@ -62,6 +82,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     /// <param name="group">The page group, which this node leads.</param>
     /// <param name="findings">Collects warnings about the application's files for the operator.</param>
     /// <param name="observerOf">Returns the observer for the commits of the database with this name.</param>
+    /// <param name="output">Receives the application's output.</param>
     /// <param name="logger">The node's logger.</param>
     /// <exception cref="IOException">The supervisor could not be started.</exception>
     internal static async Task<SupervisedProgram> StartAsync(
@@ -71,13 +92,14 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         GraftGroup group,
         FileWarnings findings,
         Func<string, ICommitObserver> observerOf,
+        ProgramOutput output,
         ILogger logger
     )
     {
         var program = new SupervisedProgram(options, run, group, findings, logger) { ObserverOf = observerOf };
         try
         {
-            await program.ConnectAsync(hasUnreplicatedFile);
+            await program.ConnectAsync(hasUnreplicatedFile, output);
             return program;
         }
         catch
@@ -109,6 +131,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
             // Clients must not reach an application without a supervisor: writes fail, and the application may conclude
             // that the data is lost.
             Over?.Invoke();
+            CheckLease();
             await _ended.CancelAsync();
             if (exitCode is not null)
             {
@@ -128,7 +151,19 @@ internal sealed class SupervisedProgram : IAsyncDisposable
     /// </summary>
     internal void Execute(Socket caller) => Link.Execute(caller);
 
-    public ValueTask DisposeAsync()
+    public void Foreign(string path, string reason)
+    {
+        RecordEnd($"{path} was replaced from outside. {reason}", isFailure: false);
+        Link.Kill();
+    }
+
+    public void Fail(string reason)
+    {
+        RecordEnd(reason, isFailure: true);
+        Link.Kill();
+    }
+
+    public async ValueTask DisposeAsync()
     {
         if (_process is { HasExited: false } running)
         {
@@ -136,12 +171,16 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         }
 
         _link?.Dispose();
+
+        // A process outside the run may have received one of the pipes, so don't wait for their end indefinitely.
+        await _copying
+            .WaitAsync(CopyMax, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _process?.Dispose();
         _ended.Dispose();
-        return default;
     }
 
-    private async Task ConnectAsync(bool hasUnreplicatedFile)
+    private async Task ConnectAsync(bool hasUnreplicatedFile, ProgramOutput output)
     {
         // Use a short path, because a Unix socket path is limited to 107 characters (unix(7)).
         DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-");
@@ -166,14 +205,15 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                 .. _options.Command,
             ];
             var start = new ProcessStartInfo(_options.Supervisor[0], arguments) { UseShellExecute = false };
-            _process = Process.Start(start) ?? throw new IOException("The supervisor process could not be started.");
+            (_process, _copying) = output.Start(start);
             using var timeout = new CancellationTokenSource(ConnectMax);
             Task exited = _process.WaitForExitAsync(timeout.Token);
             Task<Socket> accepted = listener.AcceptAsync(timeout.Token).AsTask();
             if (await Task.WhenAny(accepted, exited) != accepted)
             {
                 throw new IOException(
-                    "The application's supervisor exited during startup. See its output on stderr for the reason."
+                    $"The application's supervisor exited during startup with code {await ExitCodeAsync(exited)}. "
+                        + "See its output on stderr for the reason."
                 );
             }
 
@@ -192,6 +232,24 @@ internal sealed class SupervisedProgram : IAsyncDisposable
         }
     }
 
+    private async Task<int> ExitCodeAsync(Task exited)
+    {
+        await exited;
+        return _process!.ExitCode;
+    }
+
+    private void RecordEnd(string reason, bool isFailure) =>
+        Interlocked.CompareExchange(ref _end, new RunEnd(reason, isFailure), null);
+
+    // The supervisor kills the application when the lease expires, and the exit code then looks like that of a crash.
+    private void CheckLease()
+    {
+        if (Volatile.Read(ref _leasedUntil) is > 0 and long until && Stopwatch.GetTimestamp() > until)
+        {
+            RecordEnd("The lease expired, because this machine stalled or lost the quorum.", isFailure: false);
+        }
+    }
+
     private async Task<int?> ServeAsync()
     {
         CommitQueue[] queues = [];
@@ -206,6 +264,7 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                     case SupervisorMessage.Hello:
                         queues = [.. ReadPageSizes(message.Body.Span).Select(CreateQueue)];
                         running = [.. queues.Select(queue => queue.RunAsync())];
+                        _started.TrySetResult();
                         break;
                     case SupervisorMessage.Pages or SupervisorMessage.Dropped:
                         ValueTask taken;
@@ -225,6 +284,9 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                         );
                         string line = message.Text;
                         Log.Supervisor(_logger, level, line);
+                        break;
+                    case SupervisorMessage.Failed:
+                        Fail($"The application could not be run: {message.Text.TrimEnd('.')}.");
                         break;
                     case SupervisorMessage.Found:
                         _findings.Add((int)message.Header.Number, message.Text);
@@ -275,10 +337,9 @@ internal sealed class SupervisedProgram : IAsyncDisposable
 
     // No other leader can be elected within an election timeout after a quorum has responded. By then the lease has
     // expired on the supervisor's clock, and the supervisor has killed the application. A leader elected in another way
-    // waits explicitly (ProgramHost.EndLastRunAsync).
+    // waits explicitly (ProgramRunner.EndLastRunAsync).
     private async Task KeepLeaseAsync()
     {
-        bool hasMajority = true;
         while (!_ended.IsCancellationRequested)
         {
             try
@@ -287,22 +348,23 @@ internal sealed class SupervisedProgram : IAsyncDisposable
                 long requestedAt = Stopwatch.GetTimestamp();
                 await _group.WaitAsync(ReadConsistency.Linearizable, lease / 2, _ended.Token);
                 long until = requestedAt + (long)(lease.TotalSeconds * Stopwatch.Frequency);
+                CheckLease();
                 Link.Extend(until);
                 Volatile.Write(ref _leasedUntil, until);
-                if (!hasMajority)
+                if (!_hasQuorum)
                 {
-                    hasMajority = true;
-                    Link.ReportMajority(hasMajority);
+                    _hasQuorum = true;
+                    Link.ReportMajority(_hasQuorum);
                 }
 
                 await Task.Delay(lease / RenewalsPerLease, _ended.Token);
             }
             catch (GraftException)
             {
-                if (hasMajority)
+                if (_hasQuorum)
                 {
-                    hasMajority = false;
-                    Link.ReportMajority(hasMajority);
+                    _hasQuorum = false;
+                    Link.ReportMajority(_hasQuorum);
                 }
 
                 await Task.Delay(TimeSpan.FromMilliseconds(50), CancellationToken.None);
@@ -356,4 +418,6 @@ internal sealed class SupervisedProgram : IAsyncDisposable
             SupervisorLogLevel.Debug => Microsoft.Extensions.Logging.LogLevel.Debug,
             _ => Microsoft.Extensions.Logging.LogLevel.Information,
         };
+
+    private sealed record RunEnd(string Reason, bool IsFailure);
 }

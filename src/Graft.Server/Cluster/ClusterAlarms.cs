@@ -41,6 +41,10 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             .. members.SelectMany(member => OfMember(status, member)),
             .. reports.SelectMany(report => OfNode(report, members)),
             .. OfEffects(reports, members),
+            .. ProgramAlarms.Of(
+                [.. reports.Select(static each => each.Vitals).OfType<NodeVitals>()],
+                $"graft doctor{Here}"
+            ),
             .. OfCluster(reports, members.All(static member => member.IsReachable), now),
         ];
         lock (_gate)

@@ -17,4 +17,10 @@ internal enum ExecOutcome : byte
 
     /// <summary>The command failed to start. The message gives the reason.</summary>
     NotStarted = 4,
+
+    /// <summary>
+    /// The application is down, and this standby can take over to run the command. The client must answer with one
+    /// byte: 1 to accept, or 0 to skip the command. Another outcome follows.
+    /// </summary>
+    Offered = 5,
 }

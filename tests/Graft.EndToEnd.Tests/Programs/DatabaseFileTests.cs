@@ -48,7 +48,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
         Assert.Equal("[(1,)]", await ExecuteAsync("a.db", Count));
         Assert.Contains("a.db.not-replicated", _machines[0].Said, StringComparison.Ordinal);
-        Assert.Contains("1 database file with data", await TypeAsync("status"), StringComparison.Ordinal);
+        Assert.Contains("1 file with data", await TypeAsync("status"), StringComparison.Ordinal);
         Assert.Contains("a.db.not-replicated", await TypeAsync("doctor"), StringComparison.Ordinal);
         Assert.Equal("[(2,)]", await RunWithoutGraftAsync(0, "a.db.not-replicated", Count));
     }

@@ -13,8 +13,7 @@ public sealed class ExecEndpointTests
         await using (
             new ExecEndpoint(
                 home.FullName,
-                static () => null,
-                static () => Task.FromResult<string?>("other"),
+                static async (caller, cancellation) => await caller.SendAsync(new byte[1], cancellation),
                 (listener, cancellation) =>
                     attempts++ == 0
                         ? throw new SocketException((int)SocketError.TooManyOpenSockets)

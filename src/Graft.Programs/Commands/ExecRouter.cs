@@ -1,0 +1,148 @@
+using System.Net.Sockets;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Supervisor;
+
+namespace Graft.Programs;
+
+/// <summary>Serves <c>graft exec</c>: runs each command beside the application or without it, or skips it.</summary>
+/// <param name="self">This node.</param>
+/// <param name="pages">The page group.</param>
+/// <param name="host">Runs the application.</param>
+/// <param name="machines">Queries the other machines.</param>
+/// <param name="health">The application's state on this machine.</param>
+internal sealed class ExecRouter(
+    NodeId self,
+    GraftGroup pages,
+    ProgramHost host,
+    ProgramMachines machines,
+    ProgramHealth health
+)
+{
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    // A client before version 0.3.0 never answers an offer.
+    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>Serves a connection until the command has an outcome.</summary>
+    internal async Task ServeAsync(Socket caller, CancellationToken cancellation)
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task watching = WatchCallerAsync(caller, abandoned);
+        try
+        {
+            await RouteAsync(caller, abandoned.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            RunCommands.Reply(caller, ExecOutcome.Failed, "This node lost leadership or is shutting down.");
+        }
+        catch (Exception failure)
+            when (failure is GraftException or SocketException || ProgramHost.IsLocalFailure(failure))
+        {
+            RunCommands.Reply(caller, ExecOutcome.Failed, failure.Message);
+        }
+        finally
+        {
+            await abandoned.CancelAsync();
+            await watching;
+        }
+    }
+
+    // A user who gives up must not cause a takeover later.
+    private static async Task WatchCallerAsync(Socket caller, CancellationTokenSource abandoned)
+    {
+        while (!abandoned.IsCancellationRequested && !SocketHangUp.HasOccurred((int)caller.Handle))
+        {
+            await Task.Delay(PollInterval, abandoned.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await abandoned.CancelAsync();
+    }
+
+    private static async Task<bool> MayTakeOverAsync(Socket caller, CancellationToken cancellation)
+    {
+        caller.Send([(byte)ExecOutcome.Offered]);
+        for (TimeSpan waited = default; !caller.Poll(TimeSpan.Zero, SelectMode.SelectRead); waited += PollInterval / 10)
+        {
+            if (waited > AnswerMax)
+            {
+                throw new IOException("The application is down, and this graft command is too old to repair it.");
+            }
+
+            await Task.Delay(PollInterval / 10, cancellation);
+        }
+
+        byte[] answer = new byte[1];
+        return caller.Receive(answer) == 1 && answer[0] == 1;
+    }
+
+    private async Task RouteAsync(Socket caller, CancellationToken cancellation)
+    {
+        long began = TimeProvider.System.GetTimestamp();
+        bool? mayTakeOver = null;
+        while (true)
+        {
+            (ExecSituation situation, string leader) = await ObserveAsync(cancellation);
+            RunCommands? commands = host.Runner.Commands;
+            situation = situation with
+            {
+                HasRun = commands is not null,
+                IsOverdue = TimeProvider.System.GetElapsedTime(began) > WaitMax,
+            };
+            bool isDeclined =
+                situation is { IsLeader: false, IsDown: true }
+                && !(mayTakeOver ??= await MayTakeOverAsync(caller, cancellation));
+            switch (isDeclined ? ExecRoute.Skip : situation.Route)
+            {
+                case ExecRoute.Here when await commands!.TryRunAsync(caller):
+                    return;
+                case ExecRoute.Skip:
+                    RunCommands.Reply(caller, ExecOutcome.Elsewhere, leader);
+                    return;
+                case ExecRoute.Maintenance:
+                    await host.RunCommandAsync(caller, cancellation);
+                    return;
+                case ExecRoute.Refuse:
+                    throw new IOException(Explain(situation, leader));
+            }
+
+            await Task.Delay(PollInterval, cancellation);
+        }
+    }
+
+    private async Task<(ExecSituation Situation, string Leader)> ObserveAsync(CancellationToken cancellation)
+    {
+        if (health.State is (ProgramState.Up or ProgramState.Maintenance) and var state)
+        {
+            return (new ExecSituation(IsLeader: true, state, health.Failures), "");
+        }
+
+        MachineFiles[] others = await machines.AskOthersAsync(cancellation);
+        long failures = health.Failures + others.Sum(static machine => machine.Vitals?.ProgramFailures ?? 0);
+        NodeId? leader = pages.Leader;
+        if (leader == self)
+        {
+            return (new ExecSituation(IsLeader: true, health.State, failures), "");
+        }
+
+        MachineFiles? active = Array.Find(others, machine => machine.Node == leader);
+        ProgramState remote = active?.Vitals is { } vitals ? ProgramVerdict.StateOf(vitals) : ProgramState.Standby;
+        return (
+            new ExecSituation(IsLeader: false, remote, failures) { HasLeader = leader is not null },
+            active?.Address ?? leader?.ToString() ?? "another machine"
+        );
+    }
+
+    private string Explain(ExecSituation situation, string leader) =>
+        situation switch
+        {
+            { HasLeader: false } => "The application is not running, because the cluster has no leader.",
+            { IsLeader: false, State: ProgramState.Maintenance } =>
+                $"A restore or another command is running on {leader}. Try again when it has finished.",
+            { IsLeader: false } => $"The application is not up yet on {leader}. Run the command on that machine.",
+            { State: ProgramState.Maintenance } => "A restore is running. Try again when it has finished.",
+            _ => $"The application is not running right now. {health.Note}".Trim(),
+        };
+}

@@ -1,0 +1,104 @@
+using System.Globalization;
+
+namespace Graft.Programs;
+
+/// <summary>Probes one run of the application, and decides when the application is unhealthy.</summary>
+/// <param name="health">Receives the result of each probe.</param>
+/// <param name="probe">Returns null if the application is healthy, and otherwise the problem as a clause.</param>
+/// <param name="grace">
+/// How long the first success may take. Null without <c>--health</c>: probing then ends with the first success, and
+/// the application is never declared unhealthy, so that a long migration at startup isn't killed unasked.
+/// </param>
+/// <param name="time">The clock.</param>
+internal sealed class HealthMonitor(
+    ProgramHealth health,
+    Func<CancellationToken, Task<string?>> probe,
+    TimeSpan? grace,
+    TimeProvider time
+)
+{
+    internal const int FailedProbesMax = 5;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StartupInterval = TimeSpan.FromMilliseconds(250);
+
+    private long _passedAt = time.GetTimestamp();
+    private bool _hasPassed;
+    private int _failedProbes;
+
+    /// <summary>Failed probes don't count without a quorum, because writes are blocked on every machine.</summary>
+    internal Func<bool> HasQuorum { get; init; } = static () => true;
+
+    /// <summary>
+    /// Whether a <c>graft exec</c> command is running. A migration may lock the application out of its database, and a
+    /// restart would kill the migration, so the grace period applies.
+    /// </summary>
+    internal Func<bool> HasCommands { get; init; } = static () => false;
+
+    /// <summary>Returns why the application is unhealthy, or null if canceled or if probing is complete.</summary>
+    /// <param name="started">Completes when the application's process starts.</param>
+    /// <param name="cancellation">Ends the probing.</param>
+    internal async Task<string?> RunAsync(Task started, CancellationToken cancellation)
+    {
+        try
+        {
+            await started.WaitAsync(cancellation);
+            _passedAt = time.GetTimestamp();
+            while (true)
+            {
+                string? problem = await probe(cancellation);
+                cancellation.ThrowIfCancellationRequested();
+                string? verdict = Judge(problem);
+                if (verdict is not null || (grace is null && _hasPassed))
+                {
+                    return verdict;
+                }
+
+                await Task.Delay(_hasPassed ? Interval : StartupInterval, time, cancellation);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Records the result of a probe. Returns why the application is now unhealthy, or null.</summary>
+    internal string? Judge(string? problem)
+    {
+        if (problem is null)
+        {
+            (_hasPassed, _passedAt, _failedProbes) = (true, time.GetTimestamp(), 0);
+            health.Passed();
+            return null;
+        }
+
+        if (!HasQuorum())
+        {
+            _failedProbes = 0;
+            return null;
+        }
+
+        // A single failed probe doesn't make a running application count as down.
+        _failedProbes++;
+        health.ProbeFailed(problem, isDown: _failedProbes >= FailedProbesMax);
+        bool isOverdue = time.GetElapsedTime(_passedAt) >= grace;
+        if (!_hasPassed)
+        {
+            return isOverdue
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The application did not pass its health check within {grace!.Value.TotalSeconds} s: {problem}. "
+                        + $"If it needs longer to start, raise --health-grace."
+                )
+                : null;
+        }
+
+        return _failedProbes >= FailedProbesMax && (isOverdue || !HasCommands())
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"The health check failed {_failedProbes} times in a row: {problem}."
+            )
+            : null;
+    }
+}

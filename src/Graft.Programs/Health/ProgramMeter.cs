@@ -1,0 +1,53 @@
+using System.Diagnostics.Metrics;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Programs;
+
+/// <summary>The metrics of the application on this machine. They are listed in docs/reference/metrics.md.</summary>
+internal sealed class ProgramMeter : IDisposable
+{
+    private const string MeterName = "graft";
+
+    private readonly Meter _meter;
+
+    /// <param name="node">This node.</param>
+    /// <param name="read">Returns the application's part of this node's health report.</param>
+    internal ProgramMeter(NodeId node, Func<NodeVitals> read)
+    {
+        _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
+        _meter.CreateObservableGauge(
+            "graft.program.up",
+            () => read().ProgramState == ProgramState.Up ? 1 : 0,
+            description: "1 if the application is running and healthy on this machine, else 0."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.maintenance",
+            () => read().ProgramState == ProgramState.Maintenance ? 1 : 0,
+            description: "1 if this machine has stopped the application for a restore or a command, else 0."
+        );
+        _meter.CreateObservableCounter(
+            "graft.program.restarts",
+            () => read().ProgramRestarts ?? 0,
+            description: "Failures of the application on this machine, each followed by a restart or a failover."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.files.pending",
+            () => read().ProgramPendingBytes ?? 0,
+            "By",
+            "The size of the changes to the application's files that aren't replicated yet."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.files.failing",
+            () => read().ProgramFileProblem.Length > 0 ? 1 : 0,
+            description: "1 if this machine can't replicate the application's files, else 0."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.files.set_aside",
+            () => read().ProgramUnreplicatedFiles ?? 0,
+            description: "Files on this machine with data that the cluster may lack."
+        );
+    }
+
+    public void Dispose() => _meter.Dispose();
+}

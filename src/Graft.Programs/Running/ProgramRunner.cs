@@ -1,0 +1,290 @@
+using System.Net.Sockets;
+using Graft.DatabasePages;
+using Microsoft.Extensions.Logging;
+
+namespace Graft.Programs;
+
+/// <summary>
+/// Performs one run at a time on the page group's leader: prepares the files, starts the supervisor, and records the
+/// run's beginning and end in the log.
+/// </summary>
+/// <param name="options">The application's options.</param>
+/// <param name="pages">The page group.</param>
+/// <param name="files">The application's files on this machine.</param>
+/// <param name="health">Receives the results of the health checks.</param>
+/// <param name="output">Receives the application's output.</param>
+/// <param name="logger">The node's logger.</param>
+internal sealed class ProgramRunner(
+    ProgramOptions options,
+    GraftGroup pages,
+    ProgramFiles files,
+    ProgramHealth health,
+    ProgramOutput output,
+    ILogger logger
+)
+{
+    private static readonly TimeSpan EndRunTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly PageLog _log = new(new GroupPageWriter(pages), TimeProvider.System);
+    private readonly GroupPageWriter _writer = new(pages);
+    private volatile SupervisedProgram? _running;
+    private volatile RunCommands? _commands;
+
+    internal FileWarnings Findings { get; } = new(logger);
+
+    /// <summary>The application's last exit code, or null if there is none yet.</summary>
+    internal int? ExitCode { get; private set; }
+
+    /// <summary>Called when the application starts or exits on this machine.</summary>
+    internal Action? Changed { get; init; }
+
+    /// <summary>The application, or null if it isn't running on this machine.</summary>
+    internal SupervisedProgram? Running => _running;
+
+    /// <summary>Runs <c>graft exec</c> commands. Null unless the application or a maintenance run is active.</summary>
+    internal RunCommands? Commands => _commands;
+
+    /// <summary>Waits until no process of the previous run can still be alive on any machine.</summary>
+    /// <remarks>
+    /// If this leader was elected because the previous one went silent, the voters have already waited longer than any
+    /// lease lasts. After a leadership transfer there has been no such wait.
+    /// </remarks>
+    internal async Task EndLastRunAsync(CancellationToken cancellation)
+    {
+        await Task.Run(() => Supervisor.LastRun.End(options.Home), CancellationToken.None);
+        (ulong run, bool hasEnded) = await _writer.FindRunAsync(cancellation);
+        if (hasEnded)
+        {
+            return;
+        }
+
+        TimeSpan lease = (await pages.StatusAsync()).ElectionTimeout;
+        for (TimeSpan silence; (silence = (await pages.AskSilenceAsync()).Leader) < lease; )
+        {
+            await Task.Delay(lease - silence, cancellation);
+        }
+
+        await _log.EndRunAsync(run, cancellation);
+    }
+
+    /// <summary>Runs the application until it exits, fails its health check or is stopped.</summary>
+    /// <param name="describeStop">Returns the reason why <paramref name="stop"/> was canceled, for the log.</param>
+    /// <param name="leading">Canceled when this node loses leadership, which kills the application.</param>
+    /// <param name="stop">Asks the application to exit.</param>
+    /// <returns>The failure, or null if Graft ended the run for another reason.</returns>
+    /// <exception cref="IOException">The files could not be prepared, or the supervisor failed.</exception>
+    internal async Task<RunFailure?> RunApplicationAsync(
+        Func<string> describeStop,
+        CancellationToken leading,
+        CancellationToken stop
+    )
+    {
+        RunFailure? failure = null;
+        await SuperviseAsync(
+            options,
+            async (run, program) =>
+            {
+                files.LastRun = (long)run.Number;
+                Log.Starts(logger, run.Number);
+                (int? exitCode, string? unhealthy) = await ServeAsync(program, leading, stop);
+                ExitCode = exitCode ?? ExitCode;
+                string? interruption =
+                    leading.IsCancellationRequested ? "This machine is no longer the leader."
+                    : unhealthy is not null || program.Failure is not null ? null
+                    : stop.IsCancellationRequested ? describeStop()
+                    : program.Interruption;
+                failure =
+                    interruption is not null ? null
+                    : unhealthy is not null ? new RunFailure(unhealthy, IsUnhealthy: true)
+                    : new RunFailure(program.Failure ?? RunFailure.DescribeExit(exitCode));
+                string next = interruption ?? "The application will be restarted.";
+                if (exitCode is { } code)
+                {
+                    Log.Ended(logger, code, next);
+                }
+                else
+                {
+                    Log.Lost(logger, next);
+                }
+            },
+            leading
+        );
+        return failure;
+    }
+
+    /// <summary>
+    /// Replicates this machine's files without starting the application, which also needs a file from another machine.
+    /// </summary>
+    /// <exception cref="IOException">The files could not be replicated.</exception>
+    internal Task AdoptAsync(ProgramDatabase[] databases, CancellationToken leading, CancellationToken stop) =>
+        SuperviseAsync(
+            // The supervisor sends all pages before starting the command, so a no-op command is enough.
+            options with
+            {
+                Databases = databases,
+                Command = ["true"],
+            },
+            async (_, program) =>
+            {
+                await program.RunAsync(leading, stop);
+                if (program.Failure is { } failure)
+                {
+                    throw new IOException(failure);
+                }
+            },
+            leading
+        );
+
+    /// <summary>
+    /// Performs a maintenance run: runs the command of a <c>graft exec</c> process, and any others that arrive before
+    /// it exits, without the application.
+    /// </summary>
+    /// <exception cref="IOException">The files could not be prepared, or the supervisor failed.</exception>
+    internal Task RunCommandsAsync(Socket caller, CancellationToken leading, CancellationToken stop) =>
+        SuperviseAsync(
+            options with
+            {
+                Command = ["sleep", "2147483647"],
+            },
+            async (_, program) =>
+            {
+                using var finished = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                var commands = new RunCommands(program, closesWhenIdle: true);
+                Task<int?> running = program.RunAsync(leading, finished.Token);
+                Task first = commands.TryRunAsync(caller);
+                _commands = commands;
+                await first;
+                await commands.Closed;
+                _commands = null;
+                await finished.CancelAsync();
+                await running;
+            },
+            leading
+        );
+
+    /// <summary>Performs a run that has no processes and no local files.</summary>
+    internal async Task RunWithoutFilesAsync(
+        Func<PageRun, CancellationToken, Task> work,
+        CancellationToken cancellation
+    )
+    {
+        PageRun run = await _log.BeginRunAsync(cancellation);
+        try
+        {
+            await work(run, cancellation);
+        }
+        finally
+        {
+            await EndAsync(run);
+        }
+    }
+
+    // The next leader is waiting for this entry. Without a quorum there is no next leader, so use a short timeout.
+    private static async Task EndAsync(PageRun run)
+    {
+        using var timeout = new CancellationTokenSource(EndRunTimeout);
+        await run.EndAsync(timeout.Token);
+    }
+
+    // Returns the exit code, and the reason if a health check stopped the application.
+    private async Task<(int? ExitCode, string? Unhealthy)> ServeAsync(
+        SupervisedProgram program,
+        CancellationToken leading,
+        CancellationToken stop
+    )
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var probe = new HealthProbe(options);
+        var commands = new RunCommands(program, closesWhenIdle: false);
+        var monitor = new HealthMonitor(health, probe.CheckAsync, options.Health?.Grace, TimeProvider.System)
+        {
+            HasQuorum = () => program.HasQuorum,
+            HasCommands = () => commands.IsBusy,
+        };
+        program.Over = () => SetRunning(null, null);
+        SetRunning(program, commands);
+        Task<string?> monitoring = MonitorAsync();
+        int? exitCode;
+        try
+        {
+            exitCode = await program.RunAsync(leading, stopping.Token);
+        }
+        finally
+        {
+            SetRunning(null, null);
+            await stopping.CancelAsync();
+            await monitoring;
+            health.Stopped();
+        }
+
+        return (exitCode, await monitoring);
+
+        async Task<string?> MonitorAsync()
+        {
+            string? unhealthy = await monitor.RunAsync(program.Started, stopping.Token);
+            if (unhealthy is not null)
+            {
+                await stopping.CancelAsync();
+            }
+
+            return unhealthy;
+        }
+    }
+
+    // All runs with files go through this method. serve must not return before all of the run's processes have exited.
+    private async Task SuperviseAsync(
+        ProgramOptions runOptions,
+        Func<PageRun, SupervisedProgram, Task> serve,
+        CancellationToken leading
+    )
+    {
+        PageRun run = await _log.BeginRunAsync(leading);
+        bool mayHaveProcesses = false;
+        try
+        {
+            bool hasUnreplicatedFile = await MakeFilesAsync(run, runOptions.Databases, leading)
+                ?? throw new OperationCanceledException("Another run has begun.");
+            await using SupervisedProgram program = await SupervisedProgram.StartAsync(
+                runOptions,
+                run,
+                hasUnreplicatedFile,
+                pages,
+                Findings,
+                files.ObserverOf,
+                output,
+                logger
+            );
+            mayHaveProcesses = true;
+            await serve(run, program);
+            mayHaveProcesses = false;
+        }
+        finally
+        {
+            if (!mayHaveProcesses)
+            {
+                await EndAsync(run);
+            }
+
+            files.EndRun();
+        }
+    }
+
+    // Returns whether the application starts with an existing file that the log doesn't have yet, or null if the run is
+    // already over.
+    private async Task<bool?> MakeFilesAsync(
+        PageRun run,
+        IReadOnlyList<ProgramDatabase> databases,
+        CancellationToken leading
+    )
+    {
+        using PageSource? source = await _writer.OpenSourceAsync(run, leading);
+        return source is null ? null : await Task.Run(() => files.Make(databases, source, leading), leading);
+    }
+
+    private void SetRunning(SupervisedProgram? program, RunCommands? commands)
+    {
+        _running = program;
+        _commands = commands;
+        Changed?.Invoke();
+    }
+}

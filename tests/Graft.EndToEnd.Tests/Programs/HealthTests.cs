@@ -1,0 +1,160 @@
+using System.Globalization;
+using Graft.Testing;
+
+namespace Graft.EndToEnd.Tests.Programs;
+
+/// <summary>Failover follows the application's health, and a failing application can be repaired.</summary>
+[Trait("Tier", "All")]
+public sealed class HealthTests : IAsyncDisposable
+{
+    // Exits unless its table exists, and fails its health check while the file "sick" exists.
+    private const string Site = """
+        import http.server, os, sqlite3, sys
+        db = sqlite3.connect("a.db", isolation_level=None)
+        db.execute("select * from settings").fetchall()
+        class Site(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(500 if os.path.exists("sick") else 200); self.end_headers()
+            def log_message(self, *_): pass
+        http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Site).serve_forever()
+        """;
+
+    private const string Repair = """
+        import sqlite3
+        sqlite3.connect("a.db", isolation_level=None).execute("create table settings(n)")
+        print("repaired")
+        """;
+
+    private readonly string _root = Directory.CreateTempSubdirectory("graft-health-").FullName;
+    private readonly CancellationTokenSource _bound = HangLimit.Start();
+    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private readonly List<ProgramMachine> _machines = [];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ProgramMachine machine in _machines)
+        {
+            await machine.DisposeAsync();
+        }
+
+        _bound.Dispose();
+        Directory.Delete(_root, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_crashing_application_is_repaired_on_a_standby_and_leaves_a_machine_where_it_is_unhealthy()
+    {
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("python3");
+        StartMachines();
+
+        // The application crashes on all machines. The one that has just handed over is a standby.
+        await WaitAsync(() => _machines.TrueForAll(static machine => Logged(machine, "(3 in a row)")));
+        GraftCommand check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
+        GraftCommand doctor = await GraftAsync(_root, "doctor", "-c", _nodes[0]);
+        Assert.Equal(8, check.Code);
+        Assert.Contains("application-", check.Out, StringComparison.Ordinal);
+        Assert.Contains("The application exited with code 1.", doctor.Out, StringComparison.Ordinal);
+        ProgramMachine standby = _machines.Where(static machine => Logged(machine, "[1609]")).MaxBy(LastHandover)!;
+        Assert.Contains("no such table: settings", standby.Said, StringComparison.Ordinal);
+
+        GraftCommand repair = await GraftAsync(
+            standby.Directory,
+            "exec",
+            "--data",
+            "data",
+            "--",
+            "python3",
+            "-c",
+            Repair
+        );
+        Assert.Equal((0, "repaired\n", ""), (repair.Code, repair.Out, repair.Error));
+        await WaitUntilUpAsync(standby);
+
+        await File.WriteAllTextAsync(Path.Join(standby.Directory, "sick"), "", _bound.Token);
+        await WaitAsync(() =>
+            Logged(standby, "The health check failed 5 times in a row: GET /up returned status 500.")
+        );
+        await WaitUntilUpAsync([.. _machines.Where(machine => machine != standby)]);
+        Assert.Equal(0, (await GraftAsync(_root, "status", "--check", "-c", _nodes[0])).Code);
+    }
+
+    private static bool Logged(ProgramMachine machine, string text) =>
+        machine.Said.Contains(text, StringComparison.Ordinal);
+
+    private static DateTimeOffset LastHandover(ProgramMachine machine) =>
+        DateTimeOffset.Parse(
+            machine.Said.Split('\n').Last(static line => line.Contains("[1609]", StringComparison.Ordinal)).Split(' ')[
+                0
+            ],
+            CultureInfo.InvariantCulture
+        );
+
+    private void StartMachines()
+    {
+        int port = PageSession.FindPort().Port;
+        foreach (string node in _nodes)
+        {
+            var machine = new ProgramMachine(
+                Directory.CreateDirectory(Path.Join(_root, $"machine{_machines.Count}")).FullName,
+                [
+                    .. $"run {node} -c {string.Join(',', _nodes)} --data data --database a.db".Split(' '),
+                    .. $"--health http://localhost:{port}/up -- python3 -c".Split(' '),
+                    Site,
+                    $"{port}",
+                ]
+            );
+            _machines.Add(machine);
+            machine.Start();
+        }
+    }
+
+    private Task<GraftCommand> GraftAsync(string directory, params string[] typed) =>
+        GraftCommand.RunAsync("", typed, _bound.Token, directory);
+
+    private async Task WaitUntilUpAsync(params ProgramMachine[] candidates)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        while (true)
+        {
+            foreach (ProgramMachine machine in candidates)
+            {
+                string metrics = await http.GetStringAsync(
+                    new Uri($"http://{_nodes[_machines.IndexOf(machine)]}/metrics"),
+                    _bound.Token
+                );
+                if (
+                    metrics
+                        .Split('\n')
+                        .Any(static line =>
+                            line.StartsWith("graft_program_up{", StringComparison.Ordinal)
+                            && line.EndsWith(" 1", StringComparison.Ordinal)
+                        )
+                )
+                {
+                    return;
+                }
+            }
+
+            await PauseAsync();
+        }
+    }
+
+    private async Task WaitAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            await PauseAsync();
+        }
+    }
+
+    private async Task PauseAsync()
+    {
+        await Task.Delay(GraftCommand.PollInterval, _bound.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Assert.False(
+            _bound.IsCancellationRequested,
+            string.Join("\n---\n", _machines.Select(static machine => machine.Said))
+        );
+    }
+}
