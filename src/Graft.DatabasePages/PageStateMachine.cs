@@ -1,155 +1,274 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using Graft.Consensus;
+using Graft.Pages;
 using Graft.Storage;
 
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// The state machine for SQLite databases that an application writes directly. Its commands are the pages of the
-/// application's transactions.
+/// The state machine for the files that an application writes directly. Its commands are the pages of the application's
+/// SQLite transactions, and changes to a tree of ordinary files.
 /// </summary>
 /// <remarks>
-/// Every node, including the one that runs the application, keeps a private copy of the databases. The application's
-/// files are created from that copy at each start. The copy is thus identical on all nodes, even if the application
-/// dies mid-transaction (docs/internals/pages.md).
+/// <para>
+/// Every node, including the one that runs the application, keeps a private replica. The application's files are
+/// created from that replica. The replica is thus identical on all nodes, even if the application dies mid-transaction
+/// (docs/internals/pages.md).
+/// </para>
+/// <para>
+/// A log starts under rules 1 (<see cref="LegacyReplica"/>), and <see cref="PageCommand.Switch"/> migrates it to rules
+/// 2 (<see cref="TreeReplica"/>). The internal members are thread-safe and show the last commit. Commits are never
+/// deferred, so they show a command by the time that its sender has the result.
+/// </para>
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     : IDiskStateMachine,
         IDigest,
         IAsyncDisposable
 {
-    private readonly PageCatalog _catalog = new();
-    private PageStore? _store;
-    private PageRestore? _restored;
-    private string _directory = "";
+    // Held while the replica commits or is exchanged, so that readers get a view and its contents from one commit.
+    private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _hasTree = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile IPageReplica? _replica;
+
+    // The replica under the other rules that takes over at the next commit.
+    private IPageReplica? _successor;
+    private IDisk? _disk;
+
+    /// <summary>Raised after each commit, on the applying thread. Handlers must not block.</summary>
+    internal event Action? Committed;
 
     /// <inheritdoc/>
-    public LogIndex Durable => _store?.Durable ?? LogIndex.Zero;
+    public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
-    /// <inheritdoc cref="PageStore.IsDiscarded"/>
-    internal bool IsDiscarded => _store is { IsDiscarded: true };
+    /// <summary>The newest rules that this version can apply.</summary>
+    internal static int RulesMax => SlotTable.Rules;
 
     /// <summary>
-    /// The latest run. Must not be read concurrently with other calls to the state machine, so use
-    /// <see cref="GraftGroup.VisitAsync"/>.
+    /// The rules in force on this node: 1 before the switch or before the state is open, and 2 afterwards.
     /// </summary>
-    internal LastRun Run => _catalog.Run;
+    internal int Rules => _replica?.Rules ?? 1;
 
-    private PageStore Store => _store ?? throw new InvalidOperationException("The page store is not open.");
+    /// <inheritdoc cref="IPageReplica.IsDiscarded"/>
+    internal bool IsDiscarded => _replica is { IsDiscarded: true };
+
+    /// <summary>The latest run.</summary>
+    internal LastRun Run => View.Run;
+
+    /// <summary>The newest state of the tree. Under rules 1, the databases are its only entries.</summary>
+    internal ITreeReader Tree => field ??= new NewestTree(this);
+
+    private TreeView View => _replica?.View ?? TreeView.Empty;
+
+    private IPageReplica Replica => _replica ?? throw new InvalidOperationException("The page store is not open.");
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        _directory = Path.GetFullPath(Path.Combine(options.Directory, context.Group.ToString()));
-        _store = new PageStore(new PageFiles(options.Disk ?? new FileDisk(_directory)), options, _catalog);
-        return ValueTask.FromResult(_store.Open());
+        _disk = options.Disk
+            ?? new FileDisk(Path.GetFullPath(Path.Combine(options.Directory, context.Group.ToString())));
+        _disk.CreateDirectory(string.Empty);
+        TreeReplica? tree = TreeReplica.Exists(_disk) ? new TreeReplica(_disk, options) : null;
+        if (tree is { HasState: false })
+        {
+            // The switch or restore was interrupted and is applied again, or the store was damaged.
+            tree.Destroy();
+            tree = null;
+        }
+
+        IPageReplica replica = tree ?? (IPageReplica)new LegacyReplica(_disk, options, PauseAsync);
+        _replica = replica;
+        IReadOnlyList<StateRow> rows = replica.Open();
+        if (tree is not null)
+        {
+            new PageFiles(_disk).DeleteAll();
+            _hasTree.TrySetResult();
+        }
+
+        return ValueTask.FromResult(rows);
     }
 
     /// <inheritdoc/>
-    public ValueTask ApplyAsync(CommandBatch batch)
+    public async ValueTask ApplyAsync(CommandBatch batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
         for (int i = 0; i < batch.Count; i++)
         {
-            LogIndex index = batch.At(i).Index;
-            PageCommand? command = PageCommand.TryRead(batch[i]);
-            PageAnswer result = _catalog.Apply(command, index.Value);
-            if (result.Verdict == PageVerdict.Done)
-            {
-                Store.Add(index, batch[i]);
-            }
-            else if (result.IsDropped)
-            {
-                // Journal the drop, because the catalog is rebuilt from the journal after a restart and must match that
-                // of other nodes.
-                Store.Add(index, command!.Value.EncodeDrop());
-            }
-
+            IPageReplica replica = _successor ?? Replica;
+            PageAnswer result =
+                replica is LegacyReplica legacy && PageCommand.IsSwitch(batch[i].Span)
+                    ? await SwitchAsync(legacy, batch.At(i).Index)
+                    : replica.Apply(batch[i], batch.At(i).Index);
             batch.Answer(i, result.Encode());
         }
-
-        return default;
     }
+
+    /// <summary>The switch copies the committed state, so all earlier commands must be committed first.</summary>
+    /// <inheritdoc/>
+    public bool StandsAlone(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);
+
+    bool IDiskStateMachine.HaltsOlderReleases(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);
+
+    /// <inheritdoc/>
+    public bool TryLeaveOpen() => false;
 
     /// <inheritdoc/>
     public ValueTask CommitAsync(StateCommit commit)
     {
         ArgumentNullException.ThrowIfNull(commit);
-        if (_restored is { } restored)
+        if (_successor is { } successor)
         {
-            _restored = null;
-            Store.Install(restored, commit);
+            Exchange(successor, commit);
         }
         else
         {
-            Store.Commit(commit);
+            lock (_gate)
+            {
+                Replica.Commit(commit);
+            }
         }
 
+        Committed?.Invoke();
         return default;
     }
-
-    /// <inheritdoc/>
-    public bool TryLeaveOpen() => _restored is null && Store.TryLeaveOpen();
 
     /// <inheritdoc/>
     public ValueTask CheckpointAsync()
     {
-        Store.Checkpoint();
+        Replica.Checkpoint();
         return default;
     }
 
     /// <summary>
-    /// Accepts commands that discard a transaction's parts even on a full disk, because those parts may have filled the
-    /// disk.
+    /// Accepts commands that only delete files or discard staged data even on a full disk, because that data may have
+    /// filled the disk.
     /// </summary>
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
-        !isDiskFull || PageCommand.FreesSpace(command.Span);
+        !isDiskFull || PageCommand.FreesSpace(command.Span) || TreeBatchReader.FreesSpace(command);
 
     /// <summary>Returns the list of databases, or the pages of the named one.</summary>
     /// <inheritdoc/>
-    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
     {
-        using PageImage image = Store.Capture();
-        return await PageQuery.AnswerAsync(image, query, cancellation);
+        using TreeImage image = Capture();
+        return ValueTask.FromResult(PageQuery.Answer(image, query));
     }
 
     /// <inheritdoc/>
-    public ValueTask<IStateImage> CaptureAsync() =>
-        ValueTask.FromResult<IStateImage>(new PageSnapshot(Store.Capture()));
+    public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult(Replica.CaptureSnapshot());
 
     /// <inheritdoc/>
     public ValueTask RestoreAsync(Stream image)
     {
-        PageRestore restored = Store.BeginRestore();
-        restored.Read(image);
-        _restored = restored;
+        ArgumentNullException.ThrowIfNull(image);
+        Span<byte> magic = stackalloc byte[sizeof(uint)];
+        image.ReadExactly(magic);
+        switch (BinaryPrimitives.ReadUInt32LittleEndian(magic), Replica)
+        {
+            case (TreeSnapshot.Magic, LegacyReplica):
+                _successor = new TreeReplica(_disk!, options);
+                break;
+            case (PageSnapshot.Magic, TreeReplica):
+                _successor = new LegacyReplica(_disk!, options, PauseAsync);
+                _successor.Open();
+                break;
+            case (not (TreeSnapshot.Magic or PageSnapshot.Magic), _):
+                throw new InvalidDataException(
+                    "The snapshot is not a snapshot of an application's files, or was written by a newer version of "
+                        + "Graft (wrong magic number)."
+                );
+        }
+
+        (_successor ?? Replica).Restore(image);
         return default;
     }
 
     /// <inheritdoc/>
-    public ValueTask<IStateDigest?> BeginDigestAsync() =>
-        ValueTask.FromResult<IStateDigest?>(new PageDigest(Store.Capture(), PauseAsync));
+    public ValueTask<IStateDigest?> BeginDigestAsync() => ValueTask.FromResult<IStateDigest?>(Replica.BeginDigest());
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
-        _store?.Dispose();
+        _successor?.Dispose();
+        _replica?.Dispose();
         return default;
     }
 
-    /// <summary>
-    /// Captures the current state of the databases, to create the application's files from. Must not run concurrently
-    /// with other calls to the state machine.
-    /// </summary>
-    internal PageSource OpenSource()
+    /// <summary>Waits until rules 2 are in force on this node.</summary>
+    internal Task WaitForTreeAsync(CancellationToken cancellation) => _hasTree.Task.WaitAsync(cancellation);
+
+    /// <summary>Captures the whole tree.</summary>
+    internal IFrozenTree Freeze() => Capture();
+
+    /// <summary>Captures the databases, to create the application's files from.</summary>
+    internal PageSource OpenSource() => new(Capture());
+
+    /// <summary>Pins a database for queries. The caller must dispose the pin.</summary>
+    /// <returns>False if the path is not a database, and always under rules 1.</returns>
+    internal bool TryPinDatabase(
+        TreePath path,
+        PinKind kind,
+        out PagePin pin,
+        [NotNullWhen(true)] out FileVersion? file
+    )
     {
-        PageImage image = Store.Capture();
-        return new PageSource(image, database =>
-            options.Disk is null && Store.FileOf(database) is { } name ? Path.Combine(_directory, name) : null
-        );
+        lock (_gate)
+        {
+            (pin, file) = (default, null);
+            if (_replica is TreeReplica tree && tree.View.Find(path) is { Kind: TreeEntryKind.Database } node)
+            {
+                pin = tree.Pin(kind);
+                file = pin.Version.File(node.StoreFile);
+            }
+
+            return file is not null;
+        }
+    }
+
+    private TreeImage Capture()
+    {
+        lock (_gate)
+        {
+            return Replica.Capture();
+        }
+    }
+
+    private async ValueTask<PageAnswer> SwitchAsync(LegacyReplica legacy, LogIndex index)
+    {
+        Invariant.Check(!legacy.HasChanges);
+        using PageImage image = legacy.CapturePages();
+        if (TreeReplica.CheckNames(image.Databases) is { } problem)
+        {
+            return new PageAnswer(PageVerdict.Refused, problem);
+        }
+
+        var tree = new TreeReplica(_disk!, options);
+        _successor = tree;
+        await tree.MigrateAsync(image, legacy.Rows, index);
+        return default;
+    }
+
+    // The successor's first commit is durable, so a crash leaves at least one complete state. If it leaves both, the
+    // tree is opened.
+    private void Exchange(IPageReplica successor, StateCommit commit)
+    {
+        successor.Commit(commit);
+        IPageReplica previous = Replica;
+        lock (_gate)
+        {
+            (_replica, _successor) = (successor, null);
+        }
+
+        previous.Destroy();
+        if (successor is TreeReplica)
+        {
+            _hasTree.TrySetResult();
+        }
     }
 
     // Throttles the digest to DigestBytesPerSecond.
@@ -158,6 +277,22 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         if (!options.Inline)
         {
             await Task.Delay(TimeSpan.FromSeconds((double)bytes / options.DigestBytesPerSecond), time);
+        }
+    }
+
+    private sealed class NewestTree(PageStateMachine machine) : TreeReader
+    {
+        internal override TreeView View => machine.View;
+
+        public override ITreeContent? Open(TreePath path)
+        {
+            if (View.Find(path) is null or { Kind: TreeEntryKind.Directory })
+            {
+                return null;
+            }
+
+            using TreeImage image = machine.Capture();
+            return image.Open(path);
         }
     }
 }

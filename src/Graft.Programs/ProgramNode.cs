@@ -37,6 +37,8 @@ internal sealed class ProgramNode : IAsyncDisposable
     private GraftGroup? _pages;
     private ProgramHost? _host;
     private ProgramMeter? _meter;
+    private TreeSwitch? _switch;
+    private Task _switching = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
 
     private ProgramNode(ProgramOptions options, ILogger logger)
@@ -112,6 +114,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _proxies.Clear();
         await _stop.CancelAsync();
         await _running;
+        await _switching;
         return _host?.Runner.ExitCode ?? 0;
     }
 
@@ -120,7 +123,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         var parts = new ServerParts
         {
             Machines = group => group == Pages ? _machine : null,
-            Vitals = Describe,
+            Vitals = vitals => Describe(vitals) with { ProgramRules = PageStateMachine.RulesMax },
             BackUp = BackUpAsync,
             Routes = cluster =>
             {
@@ -185,6 +188,8 @@ internal sealed class ProgramNode : IAsyncDisposable
             return;
         }
 
+        _switch = new TreeSwitch(Server.Node, pages, _machine, _logger);
+        _switching = _switch.RunAsync(_stop.Token);
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
         var placement = new ProgramPlacement(_options, Server.Node, pages, _files, machines, _logger);
@@ -192,7 +197,10 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             Changed = () => _locator?.Refresh(),
         };
-        var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger);
+        var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger)
+        {
+            Preparing = _switch.SwitchIfNewAsync,
+        };
         _host = host;
         var router = new ExecRouter(Server.Node.Id, pages, host, machines, _health);
         await using ExecEndpoint? commands = OpenExecEndpoint(router);
@@ -250,7 +258,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         }
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
-        string[] notes = [_health.Note, aboutFiles, host.Runner.Findings.ToString(), MissingPages];
+        string[] notes = [_health.Note, aboutFiles, host.Runner.Findings.ToString(), MissingPages, _switch!.Warning];
         return host.Placement.DescribeFiles(vitals) with
         {
             ProgramUnreplicatedFiles = unreplicated,

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Consensus;
 using Graft.Simulation.Disks;
 using Graft.Storage;
@@ -18,10 +19,19 @@ public sealed class HistoryTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
-    public async Task All_replicas_match_the_model_across_restarts_and_snapshots(ulong seed)
+    [InlineData(7, 0)]
+    [InlineData(8, 0)]
+    [InlineData(9, 40)]
+    [InlineData(10, 80)]
+    [InlineData(11, 120)]
+    [InlineData(12, 160)]
+    public async Task All_replicas_match_the_model_across_restarts_and_snapshots(
+        ulong seed,
+        int switchAt = int.MaxValue
+    )
     {
         var random = new SeededRandom(seed);
-        var history = new PageHistory(random, Commands);
+        var history = new PageHistory(random, Commands, switchAt);
         IDisk[] disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
         var copies = new List<PageCopy>();
         foreach (IDisk disk in disks)
@@ -69,10 +79,15 @@ public sealed class HistoryTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public async Task Power_loss_leaves_a_committed_state_and_log_replay_restores_the_rest(ulong seed)
+    [InlineData(5, 150)]
+    [InlineData(6, 220)]
+    public async Task Power_loss_leaves_a_committed_state_and_log_replay_restores_the_rest(
+        ulong seed,
+        int switchAt = int.MaxValue
+    )
     {
         var random = new SeededRandom(seed);
-        var history = new PageHistory(random, Commands);
+        var history = new PageHistory(random, Commands, switchAt);
         var disk = new SimulatedDisk(random.Fork());
         var losses = new List<(SimulatedDisk Disk, ulong Durable)>();
         await using PageCopy ahead = await PageCopy.OpenAsync(history, new MemoryDisk());
@@ -113,5 +128,85 @@ public sealed class HistoryTests
             await copy.ApplyAsync(Commands - copy.Length);
             await copy.CompareAsync();
         }
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public async Task Power_loss_at_any_write_or_fsync_of_the_switch_leaves_a_state_that_reaches_the_same_digest(
+        ulong seed,
+        bool bySnapshot
+    )
+    {
+        const int Before = 40;
+        const int After = 50;
+        var random = new SeededRandom(seed);
+        var history = new PageHistory(random, After, Before);
+        var disk = new SimulatedDisk(random.Fork());
+        var losses = new List<SimulatedDisk>();
+        await using PageCopy ahead = await PageCopy.OpenAsync(history, new MemoryDisk());
+        await ahead.ApplyAsync(After);
+        await using (PageCopy copy = await PageCopy.OpenAsync(history, disk))
+        {
+            await copy.ApplyAsync(Before);
+            await copy.Machine.CheckpointAsync();
+            disk.WhileStalled = () => losses.Add(disk.Fork());
+            Array.ForEach([DiskCall.Write, DiskCall.Flush, DiskCall.FlushDirectory], call =>
+                disk.SetRate(call, DiskFault.Stall, 1000)
+            );
+
+            await (bySnapshot ? copy.RestoreAsync(ahead) : copy.ApplyAsync(2));
+
+            disk.StopFaults();
+            Assert.Equal((2, 0), (copy.Machine.Rules, disk.ListFiles("").Count));
+        }
+
+        var rules = new SortedSet<int>();
+        foreach (SimulatedDisk left in losses)
+        {
+            left.StopFaults();
+            left.Crash(CrashMode.Drawn);
+            await using PageCopy copy = await PageCopy.OpenAsync(history, left);
+            rules.Add(copy.Machine.Rules);
+            Assert.InRange(copy.Length, Before, After);
+            await copy.ApplyAsync(After - copy.Length);
+            Assert.Equal(await ahead.DigestAsync(), await copy.DigestAsync());
+            Assert.Empty(left.ListFiles(""));
+        }
+
+        Assert.Equal([1, 2], rules);
+    }
+
+    [Fact]
+    public async Task A_snapshot_from_before_the_switch_replaces_the_tree()
+    {
+        var history = new PageHistory(new SeededRandom(1), 60, switchAt: 40);
+        var disk = new MemoryDisk();
+        await using PageCopy early = await PageCopy.OpenAsync(history, new MemoryDisk());
+        await early.ApplyAsync(30);
+        await using (PageCopy late = await PageCopy.OpenAsync(history, disk))
+        {
+            await late.ApplyAsync(60);
+
+            await late.RestoreAsync(early);
+        }
+
+        await using PageCopy reopened = await PageCopy.OpenAsync(history, disk);
+        Assert.Equal((30, 1), (reopened.Length, reopened.Machine.Rules));
+    }
+
+    // The digest covers every stored byte, so a change here would make upgraded nodes diverge from the others.
+    [Theory]
+    [InlineData(int.MaxValue, "8CBBA6E7E4580F654A07BB6959D26D02")]
+    [InlineData(50, "84C74C3D45F2C78E0D63A18A3A11142B")]
+    public async Task The_digest_of_a_history_never_changes(int switchAt, string expected)
+    {
+        var history = new PageHistory(new SeededRandom(1), 150, switchAt);
+        await using PageCopy copy = await PageCopy.OpenAsync(history, new MemoryDisk(), 1 << 20);
+
+        await copy.ApplyAsync(150);
+
+        Assert.Equal(expected, (await copy.DigestAsync()).ToString("X32", CultureInfo.InvariantCulture));
     }
 }

@@ -14,8 +14,9 @@ public sealed class LargeCommitTests
     private const int MessagePages = 256;
 
     [Theory]
-    [InlineData(10_000)]
-    public async Task A_transaction_takes_as_little_memory_as_one_of_its_parts(int size)
+    [InlineData(10_000, false)]
+    [InlineData(10_000, true)]
+    public async Task A_transaction_takes_as_little_memory_as_one_of_its_parts(int size, bool hasTree)
     {
         string root = Directory.CreateTempSubdirectory("graft-pages-").FullName;
         try
@@ -23,8 +24,13 @@ public sealed class LargeCommitTests
             var time = new VirtualTime();
             var machine = new PageStateMachine(new PageOptions { Directory = root, JournalBytesMax = 1 << 20 }, time);
             await machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
-            var writer = new Writer(machine);
-            PageRun run = await new PageLog(writer, time).BeginRunAsync(CancellationToken.None);
+            var log = new PageLog(new DirectLog(machine), time);
+            if (hasTree)
+            {
+                await log.SwitchAsync(CancellationToken.None);
+            }
+
+            PageRun run = await log.BeginRunAsync(CancellationToken.None);
             PageCommit commit = run.Begin("large.db", 1, PageSize, (uint)size);
 
             long before = GC.GetTotalMemory(forceFullCollection: true);
@@ -78,6 +84,7 @@ public sealed class LargeCommitTests
                     await using var nodes = new DiskNodes(world, root);
                     await nodes.StartAsync();
                     var log = new PageLog(new GroupPageWriter(nodes.Leader.Group()), world.Time);
+                    await log.SwitchAsync(CancellationToken.None);
                     PageRun run = await log.BeginRunAsync(CancellationToken.None);
                     watch.Begin();
                     for (ulong number = 1; number <= 2; number++)
@@ -145,28 +152,5 @@ public sealed class LargeCommitTests
         }
 
         return pages;
-    }
-
-    /// <summary>A single-node log that applies each command immediately.</summary>
-    private sealed class Writer(PageStateMachine machine) : IPageWriter
-    {
-        private ulong _last;
-
-        public int CommandBytesMax => 1 << 20;
-
-        public bool IsLeader => true;
-
-        public async ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
-        {
-            var entry = new EntryId(new Term(1), new LogIndex(++_last));
-            var batch = new CommandBatch();
-            batch.Add(command, new AppliedAt(entry.Index, DateTimeOffset.UnixEpoch, 0));
-            await machine.ApplyAsync(batch);
-            await machine.CommitAsync(new StateCommit(entry, [], ReplacesRows: false));
-            return new WriteResult(entry.Index, batch.AnswerAt(0));
-        }
-
-        public ValueTask<WriteResult> ForwardAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
-            WriteAsync(command, cancellation);
     }
 }

@@ -49,15 +49,19 @@ internal sealed class PageCopy : IAsyncDisposable
     /// <summary>Applies the next commands of the history, in two batches with one commit.</summary>
     internal async Task ApplyAsync(int count)
     {
-        byte[][] first = await ApplyAsync(Length, count / 2);
-        if (Machine.TryLeaveOpen())
+        int end = Length + count;
+        while (Length < end)
         {
-            // A node reuses these buffers for other entries.
-            Array.ForEach(first, static command => Array.Clear(command));
+            // Like a node, commit before and after a command that stands alone.
+            int together = Enumerable
+                .Range(Length, end - Length)
+                .TakeWhile(at => !Machine.StandsAlone(_history.Log[at].Command))
+                .Count();
+            count = Math.Max(together, 1);
+            await ApplyAsync(Length, count / 2);
+            await ApplyAsync(Length + (count / 2), count - (count / 2));
+            await CommitAsync(Length + count, replacesRows: false);
         }
-
-        await ApplyAsync(Length + first.Length, count - first.Length);
-        await CommitAsync(Length + count, replacesRows: false);
     }
 
     /// <summary>Restores from a snapshot of another replica.</summary>
@@ -75,7 +79,7 @@ internal sealed class PageCopy : IAsyncDisposable
         await CommitAsync(other.Length, replacesRows: true);
     }
 
-    /// <summary>Compares the last run and every page with the model.</summary>
+    /// <summary>Compares the last run, every page and every file with the model.</summary>
     internal async Task CompareAsync()
     {
         Assert.Equal(_history.RunAt(Length), Machine.Run);
@@ -88,6 +92,8 @@ internal sealed class PageCopy : IAsyncDisposable
             byte[] expected = [.. pages.SelectMany(static page => page)];
             Assert.True(answer.Span[sizeof(ulong)..].SequenceEqual(expected), $"{name} behind {Length} commands");
         }
+
+        TreeModel.Compare(_history.TreeAt(Length), Machine.Tree);
     }
 
     internal async Task<UInt128> DigestAsync()
@@ -96,7 +102,7 @@ internal sealed class PageCopy : IAsyncDisposable
         return await digest!.ComputeAsync(TestContext.Current.CancellationToken);
     }
 
-    private async Task<byte[][]> ApplyAsync(int from, int count)
+    private async Task ApplyAsync(int from, int count)
     {
         var batch = new CommandBatch();
         byte[][] commands = [.. Enumerable.Range(from, count).Select(at => _history.Log[at].Command.ToArray())];
@@ -111,8 +117,6 @@ internal sealed class PageCopy : IAsyncDisposable
             var answer = PageAnswer.Read(batch.AnswerAt(i).Span);
             Assert.True(_history.Log[from + i].Verdict == answer.Verdict, $"command {from + i}: {answer}");
         }
-
-        return commands;
     }
 
     private async Task CommitAsync(int length, bool replacesRows)

@@ -22,16 +22,36 @@ internal sealed class PageHistory
 
     private readonly List<bool> _areWhole = [true];
     private readonly List<LastRun> _runs = [default];
+    private readonly TreeModel _tree;
+    private readonly List<ImmutableSortedDictionary<string, ModelEntry>> _trees = [];
+    private bool _hasSwitched;
     private ulong _run;
     private bool _hasRunEnded = true;
     private ulong _number;
 
-    internal PageHistory(SeededRandom random, int length)
+    /// <param name="random">The source of randomness.</param>
+    /// <param name="length">The least number of commands.</param>
+    /// <param name="switchAt">The number of commands after which the switch and batches follow.</param>
+    internal PageHistory(SeededRandom random, int length, int switchAt = int.MaxValue)
     {
-        _random = random;
+        (_random, _tree) = (random, new TreeModel(random));
+        _trees.Add(_tree.Entries);
         while (_log.Count < length)
         {
-            Draw();
+            if (_log.Count >= switchAt && (!_hasSwitched || random.Chance(5)))
+            {
+                _hasSwitched = true;
+                Add(PageCommand.Switch.ToArray(), PageVerdict.Done);
+            }
+            else if (_hasSwitched && !_hasRunEnded && random.Chance(500))
+            {
+                (byte[] command, bool isRefused) = _tree.DrawBatch(_run, Next);
+                Add(command, isRefused ? PageVerdict.OperationRefused : PageVerdict.Done);
+            }
+            else
+            {
+                Draw();
+            }
         }
     }
 
@@ -39,6 +59,9 @@ internal sealed class PageHistory
 
     /// <summary>Returns the pages of each database after <c>length</c> commands.</summary>
     internal ImmutableSortedDictionary<string, ImmutableArray<byte[]>> StateAt(int length) => _states[length];
+
+    /// <summary>Returns the entries of <see cref="TreeModel.Root"/> after <c>length</c> commands.</summary>
+    internal ImmutableSortedDictionary<string, ModelEntry> TreeAt(int length) => _trees[length];
 
     internal LastRun RunAt(int length) => _runs[length];
 
@@ -59,11 +82,13 @@ internal sealed class PageHistory
             case < 50 when _hasRunEnded:
                 (_run, _hasRunEnded) = (Next, false);
                 _open.Clear();
+                _tree.DiscardUploads();
                 Add(PageCommand.BeginRun.ToArray(), PageVerdict.Done);
                 break;
             case < 7:
                 _hasRunEnded = true;
                 _open.Clear();
+                _tree.DiscardUploads();
                 Add(PageCommand.EndRun(_run).ToArray(), PageVerdict.Done);
                 break;
             case < 13 when _run > 0:
@@ -195,6 +220,7 @@ internal sealed class PageHistory
 
         _log.Add((command, verdict));
         _states.Add(change is { } made ? _states[^1].SetItem(made.Name, made.Pages) : _states[^1]);
+        _trees.Add(_tree.Entries);
         _areWhole.Add(_open.Count == 0);
         _runs.Add(new LastRun(_run, !_hasRunEnded));
     }

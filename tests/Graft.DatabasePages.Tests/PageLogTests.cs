@@ -57,6 +57,40 @@ public sealed class PageLogTests
         );
 
     [Fact]
+    public void The_switch_keeps_a_transaction_in_progress_and_is_the_only_entry_that_halts_older_releases() =>
+        Play(
+            static async (world, log, _) =>
+            {
+                await world.StartThreeAsync();
+                PageRun run = await log("a").BeginRunAsync(world.Nodes["a"].Group().Leadership);
+                var random = new SeededRandom(1);
+                (byte[] first, byte[] second) = (Transaction.DrawFirstPage(random, 2), Transaction.DrawPage(random));
+                PageCommit commit = run.Begin(Name, 1, Transaction.PageSize, 2);
+                await commit.SendAsync((uint[])[1], first, isLast: false);
+
+                Assert.Equal(PageOutcome.Done, (await log("a").SwitchAsync(default)).Outcome);
+
+                Assert.Equal(PageOutcome.Done, await commit.SendAsync((uint[])[2], second, isLast: true));
+                QueryResult read = await world
+                    .Nodes["b"]
+                    .Group()
+                    .QueryAsync("app.db"u8.ToArray(), cancellation: default);
+                Assert.Equal([.. first, .. second], read.Answer[sizeof(ulong)..].ToArray());
+                EntryPage page = await world
+                    .Nodes["a"]
+                    .Group()
+                    .ReadEntriesAsync(new LogIndex(run.Number), cancellation: default);
+                Assert.Equal(
+                    [false, false, true, false],
+                    page.Entries.Where(static entry =>
+                            EntryEnvelope.TryReadCommand(entry.Payload, out ReadOnlyMemory<byte> _)
+                        )
+                        .Select(static entry => entry.Payload.Span[1] > 3)
+                );
+            }
+        );
+
+    [Fact]
     public void A_follower_applies_commits_in_batches_unless_a_reader_is_waiting() =>
         Play(
             static async (world, log, _) =>

@@ -1,9 +1,9 @@
 namespace Graft.DatabasePages;
 
 /// <summary>One of the databases that share a log.</summary>
-/// <param name="Name">The name by which applications refer to the database.</param>
-/// <param name="Id">The ID used in the file name, assigned from 1 in order of creation.</param>
-/// <param name="PageSize">The page size in bytes, which never changes.</param>
+/// <param name="Name">The name by which commands refer to the database: its path in the tree.</param>
+/// <param name="Id">The ID of the file that stores the pages.</param>
+/// <param name="PageSize">The page size, in bytes.</param>
 internal sealed record PageDatabase(string Name, int Id, int PageSize)
 {
     /// <summary>The size, in pages.</summary>

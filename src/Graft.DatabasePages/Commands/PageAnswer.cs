@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 
 namespace Graft.DatabasePages;
@@ -13,6 +14,11 @@ internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = 
     /// </summary>
     internal bool IsDropped { get; init; }
 
+    /// <summary>The position of the refused operation, for <see cref="PageVerdict.OperationRefused"/>.</summary>
+    internal int Position { get; init; }
+
+    private const int PositionEnd = 1 + sizeof(int);
+
     private static readonly byte[] Done = [(byte)PageVerdict.Done];
     private static readonly byte[] RunIsOver = [(byte)PageVerdict.RunIsOver];
 
@@ -21,11 +27,30 @@ internal readonly record struct PageAnswer(PageVerdict Verdict, string Reason = 
         {
             PageVerdict.Done => Done,
             PageVerdict.RunIsOver => RunIsOver,
+            PageVerdict.OperationRefused => EncodeWithPosition(),
             _ => (byte[])[(byte)Verdict, .. Encoding.UTF8.GetBytes(Reason)],
         };
 
     internal static PageAnswer Read(ReadOnlySpan<byte> from) =>
-        from.Length == 0
-            ? new PageAnswer(PageVerdict.Refused, "The state machine returned an empty result.")
-            : new PageAnswer((PageVerdict)from[0], Encoding.UTF8.GetString(from[1..]));
+        from switch
+        {
+            [] => new PageAnswer(PageVerdict.Refused, "The state machine returned an empty result."),
+            [(byte)PageVerdict.OperationRefused, _, _, _, _, .. var reason] => new PageAnswer(
+                PageVerdict.OperationRefused,
+                Encoding.UTF8.GetString(reason)
+            )
+            {
+                Position = BinaryPrimitives.ReadInt32LittleEndian(from[1..]),
+            },
+            _ => new PageAnswer((PageVerdict)from[0], Encoding.UTF8.GetString(from[1..])),
+        };
+
+    private byte[] EncodeWithPosition()
+    {
+        byte[] bytes = new byte[PositionEnd + Encoding.UTF8.GetByteCount(Reason)];
+        bytes[0] = (byte)Verdict;
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(1), Position);
+        Encoding.UTF8.GetBytes(Reason, bytes.AsSpan(PositionEnd));
+        return bytes;
+    }
 }

@@ -37,6 +37,11 @@ internal readonly record struct PageCommand(
     /// <summary>The command that begins a run.</summary>
     internal static ReadOnlyMemory<byte> BeginRun { get; } = new[] { Version, (byte)PageCommandKind.BeginRun };
 
+    /// <summary>The command that migrates the databases to the tree, and so puts rules 2 in force.</summary>
+    internal static ReadOnlyMemory<byte> Switch { get; } = new byte[] { 2, 6 };
+
+    internal static bool IsSwitch(ReadOnlySpan<byte> command) => command.SequenceEqual(Switch.Span);
+
     /// <summary>Encodes the command that ends a run.</summary>
     internal static ReadOnlyMemory<byte> EndRun(ulong run)
     {

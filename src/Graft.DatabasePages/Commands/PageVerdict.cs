@@ -12,4 +12,7 @@ internal enum PageVerdict : byte
     /// The command is invalid and changed no database. Earlier parts of its transaction may have been discarded.
     /// </summary>
     Refused = 2,
+
+    /// <summary>An operation of a batch is invalid. The operations before it were applied.</summary>
+    OperationRefused = 3,
 }

@@ -19,11 +19,24 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
         return new PageRun(this, begun.Index.Value, cancellation);
     }
 
-    /// <summary>Sends a command, retrying transient rejections until there is an outcome.</summary>
+    /// <summary>Migrates the replicas to the tree, unless they have been migrated. A run may be in progress.</summary>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>The outcome. <see cref="PageOutcome.RunIsOver"/> means that the outcome is unknown.</returns>
+    internal ValueTask<(PageOutcome Outcome, string Reason)> SwitchAsync(CancellationToken cancellation) =>
+        SendAsync(PageCommand.Switch, cancellation);
+
+    /// <inheritdoc cref="SendBatchAsync"/>
     internal async ValueTask<(PageOutcome Outcome, string Reason)> SendAsync(
         ReadOnlyMemory<byte> command,
         CancellationToken cancellation
     )
+    {
+        BatchOutcome sent = await SendBatchAsync(command, cancellation);
+        return (sent.Outcome, sent.Reason);
+    }
+
+    /// <summary>Sends a command, retrying transient rejections until there is an outcome.</summary>
+    internal async ValueTask<BatchOutcome> SendBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
     {
         while (true)
         {
@@ -39,7 +52,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             catch (RejectedException rejection)
                 when (rejection.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
             {
-                return (PageOutcome.Refused, rejection.Message);
+                return new BatchOutcome(PageOutcome.Refused, 0, rejection.Message, 0);
             }
             catch (RejectedException rejection) when (rejection.Reason == RejectReason.NotLeader && writer.IsLeader)
             {
@@ -48,7 +61,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             catch (Exception exception)
                 when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
             {
-                return (PageOutcome.RunIsOver, exception.Message);
+                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0);
             }
 
             try
@@ -57,7 +70,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             }
             catch (OperationCanceledException exception)
             {
-                return (PageOutcome.RunIsOver, exception.Message);
+                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0);
             }
         }
     }
@@ -105,17 +118,19 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
         }
     }
 
-    private static (PageOutcome Outcome, string Reason) Read(WriteResult written)
+    private static BatchOutcome Read(WriteResult written)
     {
         var result = PageAnswer.Read(written.Answer.Span);
-        return (
+        return new BatchOutcome(
             result.Verdict switch
             {
                 PageVerdict.Done => PageOutcome.Done,
                 PageVerdict.RunIsOver => PageOutcome.RunIsOver,
                 _ => PageOutcome.Refused,
             },
-            result.Reason
+            result.Position,
+            result.Reason,
+            written.Index.Value
         );
     }
 }

@@ -1,12 +1,18 @@
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// One incarnation of the application. Only this incarnation may write to the databases until another run begins.
+/// One incarnation of the application. Only this incarnation may write to the replica until another run begins.
 /// </summary>
 internal sealed class PageRun
 {
     private readonly PageLog _log;
     private readonly CancellationToken _runCancellation;
+    private readonly Lock _gate = new();
+
+    // Each completes when its batch and all earlier ones have an outcome.
+    private Task _lastBatch = Task.CompletedTask;
+    private Task _lastOrderedBatch = Task.CompletedTask;
+    private ulong _lastUpload;
 
     internal PageRun(PageLog log, ulong number, CancellationToken runCancellation) =>
         (_log, Number, _runCancellation) = (log, number, runCancellation);
@@ -27,6 +33,43 @@ internal sealed class PageRun
             new PageCommand(PageCommandKind.Part, Number, database, number, 0, pageSize, size, default),
             _runCancellation
         );
+
+    /// <summary>Creates an empty batch that fits in one log entry.</summary>
+    internal TreeBatch NewBatch() => new(_log.Writer.CommandBytesMax);
+
+    /// <summary>Returns an upload number that this run has not used. Thread-safe.</summary>
+    internal ulong NextUpload() => Interlocked.Increment(ref _lastUpload);
+
+    /// <summary>Sends a batch, and waits until this node has applied it. Thread-safe.</summary>
+    /// <remarks>
+    /// Consecutive batches that only stage blocks are in flight together, and may be applied in any order. Any other
+    /// batch waits for the outcomes of all earlier ones, and later ones wait for its outcome.
+    /// </remarks>
+    /// <param name="batch">The batch, which is encoded before this method returns.</param>
+    internal async ValueTask<BatchOutcome> SendAsync(TreeBatch batch)
+    {
+        (ReadOnlyMemory<byte> command, int count) = (batch.Encode(Number), batch.Count);
+        var done = new TaskCompletionSource();
+        Task previous;
+        Task turn;
+        lock (_gate)
+        {
+            (previous, turn) = (_lastBatch, batch.HasOnlyWrites ? _lastOrderedBatch : _lastBatch);
+            (_lastBatch, _lastOrderedBatch) = (done.Task, batch.HasOnlyWrites ? _lastOrderedBatch : done.Task);
+        }
+
+        try
+        {
+            await turn;
+            BatchOutcome outcome = await _log.SendBatchAsync(command, _runCancellation);
+            return outcome.Outcome == PageOutcome.Done ? outcome with { Position = count } : outcome;
+        }
+        finally
+        {
+            await previous;
+            done.SetResult();
+        }
+    }
 
     /// <summary>
     /// Records in the log that all of the application's processes have exited, so that the next run may start

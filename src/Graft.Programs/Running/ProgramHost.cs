@@ -43,6 +43,9 @@ internal sealed class ProgramHost(
 
     internal ProgramRunner Runner => runner;
 
+    /// <summary>Called each time this node becomes the leader, before it starts any run.</summary>
+    internal Func<CancellationToken, Task>? Preparing { get; init; }
+
     /// <summary>Runs the application whenever this node is the leader, until stopped.</summary>
     /// <param name="stop">Stops the application and this loop.</param>
     internal async Task RunAsync(CancellationToken stop)
@@ -111,6 +114,7 @@ internal sealed class ProgramHost(
             Task members = PageMembers.FollowAsync(_main, pages, ended.Token);
             try
             {
+                await (Preparing?.Invoke(ended.Token) ?? Task.CompletedTask);
                 await LeadAsync(leading, stop);
             }
             finally

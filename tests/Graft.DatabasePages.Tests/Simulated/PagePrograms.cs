@@ -44,12 +44,13 @@ internal sealed class PagePrograms
             place.Time
         );
 
-    // Commands from other clients: new runs, and stale or invalid pages.
+    // Commands from other clients: new runs, the switch to the tree, and stale or invalid pages.
     private static ReadOnlyMemory<byte> Draw(SeededRandom random) =>
         random.Next(0, 19) switch
         {
             0 => PageCommand.BeginRun,
             1 => new byte[] { 1, 7, (byte)random.Next(0, 255) },
+            2 when random.Chance(300) => PageCommand.Switch,
             _ => Transaction.Encode(
                 PageCommandKind.Commit,
                 (ulong)random.Next(0, 400),
@@ -168,9 +169,12 @@ internal sealed class PagePrograms
         var plain = new PlainPages();
         for (int place = 0; place < applied.Count; place++)
         {
-            if (PageAnswer.Read(applied[place].Answer.Span).Verdict == PageVerdict.Done)
+            if (
+                PageAnswer.Read(applied[place].Answer.Span).Verdict == PageVerdict.Done
+                && PageCommand.TryRead(applied[place].Command) is { } command
+            )
             {
-                plain.Take(PageCommand.TryRead(applied[place].Command)!.Value);
+                plain.Take(command);
             }
 
             if (told.TryGetValue(place, out Told? known) && !plain[known.Database].AsSpan().SequenceEqual(known.File))

@@ -15,6 +15,9 @@ internal sealed class ProgramMachine(string directory, string[] typed) : IAsyncD
 
     internal string Directory => directory;
 
+    /// <summary>The assembly of the <c>graft</c> command.</summary>
+    internal string Program { get; init; } = GraftCommand.Program;
+
     /// <summary>The latest output of the node and the application.</summary>
     internal string Said
     {
@@ -29,7 +32,7 @@ internal sealed class ProgramMachine(string directory, string[] typed) : IAsyncD
 
     internal void Start()
     {
-        var start = new ProcessStartInfo("dotnet", [GraftCommand.Program, .. typed])
+        var start = new ProcessStartInfo("dotnet", [Program, .. typed])
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,

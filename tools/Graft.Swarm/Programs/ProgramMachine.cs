@@ -26,6 +26,8 @@ internal sealed class ProgramMachine(PageStateMachine machine) : IDiskStateMachi
 
     public bool TryLeaveOpen() => machine.TryLeaveOpen();
 
+    public bool StandsAlone(ReadOnlyMemory<byte> command) => machine.StandsAlone(command);
+
     public ValueTask CheckpointAsync() => machine.CheckpointAsync();
 
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>

@@ -55,13 +55,18 @@ internal sealed class ProgramSubject
             )
         );
 
-    // Commands that other clients send alongside the applications: occasionally a new run, otherwise commands of runs
-    // that have ended.
+    // Commands that other clients send alongside the applications: occasionally a new run or the switch to the tree,
+    // otherwise commands of runs that have ended.
     private static ReadOnlyMemory<byte> Draw(SeededRandom random)
     {
         if (random.Chance(5))
         {
             return PageCommand.BeginRun;
+        }
+
+        if (random.Chance(10))
+        {
+            return PageCommand.Switch;
         }
 
         ulong run = (ulong)random.Next(0, 40);
@@ -168,9 +173,12 @@ internal sealed class ProgramSubject
         {
             for (; length < until; length++)
             {
-                if (PageAnswer.Read(applied[length].Answer.Span).Verdict == PageVerdict.Done)
+                if (
+                    PageAnswer.Read(applied[length].Answer.Span).Verdict == PageVerdict.Done
+                    && PageCommand.TryRead(applied[length].Command) is { } taken
+                )
                 {
-                    plain.Take(PageCommand.TryRead(applied[length].Command)!.Value);
+                    plain.Take(taken);
                 }
             }
 

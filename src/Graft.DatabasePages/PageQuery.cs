@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Graft.Pages;
 
 namespace Graft.DatabasePages;
 
@@ -12,22 +13,19 @@ internal static class PageQuery
 {
     private const long BytesMax = 64 << 20;
 
-    internal static async ValueTask<ReadOnlyMemory<byte>> AnswerAsync(
-        PageImage image,
-        ReadOnlyMemory<byte> query,
-        CancellationToken cancellation
-    )
+    internal static ReadOnlyMemory<byte> Answer(TreeImage image, ReadOnlyMemory<byte> query)
     {
+        IReadOnlyList<PageDatabase> databases = image.View.ListDatabases();
         using var response = new MemoryStream();
         if (query.IsEmpty)
         {
             using var writer = new BinaryWriter(response);
-            JournalHead.WriteCatalog(writer, image.Run, image.Databases);
+            JournalHead.WriteCatalog(writer, image.View.Run, databases);
             return response.ToArray();
         }
 
         string name = Encoding.UTF8.GetString(query.Span);
-        PageDatabase? requested = image.Databases.FirstOrDefault(database => database.Name == name);
+        PageDatabase? requested = databases.FirstOrDefault(database => database.Name == name);
         long bytes = (requested?.Size ?? 0L) * (requested?.PageSize ?? 0);
         if (bytes > BytesMax)
         {
@@ -36,20 +34,17 @@ internal static class PageQuery
             );
         }
 
-        byte[] head = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(head, image.Run.Number);
-        byte[] pages = new byte[bytes];
-        await image.ForEachAsync(
-            (database, number, page) =>
+        byte[] answer = new byte[sizeof(ulong) + bytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(answer, image.View.Run.Number);
+        if (requested is not null)
+        {
+            IPageSource pages = image.OpenPages(requested.Id);
+            for (int done = 0; done < pages.PageCount; done++)
             {
-                if (database == requested)
-                {
-                    page.CopyTo(pages.AsSpan((int)(number - 1) * page.Length));
-                }
-            },
-            pause: null,
-            cancellation
-        );
-        return (byte[])[.. head, .. pages];
+                pages.Read((uint)done + 1, answer.AsSpan(sizeof(ulong) + (done * pages.PageSize), pages.PageSize));
+            }
+        }
+
+        return answer;
     }
 }

@@ -27,13 +27,16 @@ internal sealed class PageImage : IDisposable
 
     internal LastRun Run { get; }
 
-    /// <inheritdoc cref="PageCatalog.HasRunEnded"/>
-    internal bool HasRunEnded => !Run.IsUnderWay;
-
     internal IReadOnlyList<PageDatabase> Databases { get; }
 
     /// <summary>The number of the newest journal in the image. That journal may have grown since.</summary>
     internal ulong Journal => _journals[^1].Number;
+
+    /// <summary>The journals whose pages are not yet in the database files, oldest first.</summary>
+    internal IReadOnlyList<(ulong Number, IDiskFile File, long Length)> Journals => _journals;
+
+    /// <summary>Returns a database's file, or null if the database exists only in journals.</summary>
+    internal IDiskFile? FileOf(PageDatabase database) => _files.GetValueOrDefault(database.Id);
 
     public void Dispose()
     {

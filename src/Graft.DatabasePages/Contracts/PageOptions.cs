@@ -2,7 +2,7 @@ using Graft.Storage;
 
 namespace Graft.DatabasePages;
 
-/// <summary>Options for a <see cref="PageStateMachine"/>'s copy of the databases.</summary>
+/// <summary>Options for a <see cref="PageStateMachine"/>'s replica.</summary>
 internal sealed record PageOptions
 {
     /// <summary>The directory, in which each group has its own subdirectory.</summary>
@@ -17,6 +17,8 @@ internal sealed record PageOptions
     /// <summary>The journal size, in bytes, at which its pages are moved into the database files.</summary>
     internal long JournalBytesMax { get; init; } = 64 << 20;
 
-    /// <summary>The read rate limit for computing the digest that is compared with other nodes.</summary>
+    /// <summary>The read rate limit for the digest under rules 1, and for scrubbing under rules 2.</summary>
     internal long DigestBytesPerSecond { get; init; } = 64 << 20;
+
+    internal TreeLimits Limits { get; init; } = new();
 }

@@ -4,7 +4,7 @@ using Graft.Storage;
 
 namespace Graft.DatabasePages;
 
-/// <summary>This node's private on-disk copy of the databases, which no application opens.</summary>
+/// <summary>The on-disk copy of the databases under rules 1, in the format of release 0.2.0.</summary>
 /// <remarks>
 /// <para>
 /// A commit appends its commands to a journal without an fsync. When a journal is large enough, a new one is started,
@@ -13,11 +13,8 @@ namespace Graft.DatabasePages;
 /// </para>
 /// <para>Not thread-safe, except for the images returned by <see cref="Capture"/>.</para>
 /// </remarks>
-internal sealed class PageStore : IDisposable
+internal sealed class LegacyStore : IDisposable
 {
-    // The limit on buffered journal records. Above this size, copying them to a buffer costs more than writing them.
-    private const int KeptBytesMax = 128 << 10;
-
     private readonly PageFiles _files;
     private readonly PageOptions _options;
     private readonly PageCatalog _catalog;
@@ -32,7 +29,7 @@ internal sealed class PageStore : IDisposable
     private ulong _generation;
     private EntryId _applied;
 
-    internal PageStore(PageFiles files, PageOptions options, PageCatalog catalog)
+    internal LegacyStore(PageFiles files, PageOptions options, PageCatalog catalog)
     {
         (_files, _options, _catalog) = (files, options, catalog);
         _moving = new BackgroundWork("Pages", options.Inline);
@@ -46,6 +43,9 @@ internal sealed class PageStore : IDisposable
     /// finds no state.
     /// </summary>
     internal bool IsDiscarded { get; private set; }
+
+    /// <summary>The node's rows as of the last commit.</summary>
+    internal IReadOnlyList<StateRow> Rows => _rows.All;
 
     private Journal Current => _journal ?? throw new InvalidOperationException("The page store is not open.");
 
@@ -97,9 +97,6 @@ internal sealed class PageStore : IDisposable
         Current.Add(RecordKind.Command, indexBytes, command);
     }
 
-    /// <summary>Defers the commit until more commands arrive, if few bytes were added since the last one.</summary>
-    internal bool TryLeaveOpen() => Current.TryKeep(KeptBytesMax);
-
     /// <summary>Commits the commands added since the last commit.</summary>
     internal void Commit(StateCommit commit)
     {
@@ -131,8 +128,12 @@ internal sealed class PageStore : IDisposable
         Durable = _applied.Index;
     }
 
-    /// <summary>Returns a view of the databases as of the last commit.</summary>
-    internal PageImage Capture()
+    /// <summary>
+    /// Returns a view of the databases as of the last commit. Must not run concurrently with a commit.
+    /// </summary>
+    /// <param name="run">The latest run as of that commit.</param>
+    /// <param name="databases">The databases as of that commit.</param>
+    internal PageImage Capture(LastRun run, IReadOnlyList<PageDatabase> databases)
     {
         lock (_gate)
         {
@@ -143,7 +144,7 @@ internal sealed class PageStore : IDisposable
             }
 
             var files = new Dictionary<int, IDiskFile>();
-            foreach (PageDatabase database in _catalog.Databases.Values)
+            foreach (PageDatabase database in databases)
             {
                 if (_files.TryOpen(_generation, database, DiskAccess.Read) is { } file)
                 {
@@ -151,20 +152,10 @@ internal sealed class PageStore : IDisposable
                 }
             }
 
-            var image = new PageImage(_catalog.Run, [.. _catalog.Databases.Values], journals, files, Forget);
+            var image = new PageImage(run, databases, journals, files, Forget);
             _images.Add(image);
             return image;
         }
-    }
-
-    /// <summary>
-    /// Returns the name of a database's file, or null if it has none. The file lacks the pages that are still in
-    /// journals.
-    /// </summary>
-    internal string? FileOf(PageDatabase database)
-    {
-        string name = PageFiles.NameOf(_generation, database);
-        return _files.Disk.FileExists(name) ? name : null;
     }
 
     /// <summary>Starts restoring a snapshot into a new generation of files.</summary>

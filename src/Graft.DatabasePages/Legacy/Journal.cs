@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Graft.Consensus;
@@ -18,9 +17,6 @@ internal sealed class Journal : IDisposable
     internal const int RecordHeadBytes = 9;
 
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
-
-    // Copies of unwritten records, made by TryKeep. They precede the records in _pieces.
-    private readonly ArrayBufferWriter<byte> _kept = new();
     private readonly Lock _flushing = new();
     private long _flushed;
     private long _writebackOffset;
@@ -69,9 +65,7 @@ internal sealed class Journal : IDisposable
     /// <summary>Adds a record to the next write.</summary>
     /// <param name="kind">The kind of record.</param>
     /// <param name="front">The first part of the record.</param>
-    /// <param name="body">
-    /// The rest of the record. Neither part may be modified before <see cref="Write"/> or <see cref="TryKeep"/>.
-    /// </param>
+    /// <param name="body">The rest of the record. Neither part may be modified before <see cref="Write"/>.</param>
     internal void Add(RecordKind kind, ReadOnlyMemory<byte> front, ReadOnlyMemory<byte> body = default)
     {
         byte[] head = new byte[RecordHeadBytes];
@@ -84,33 +78,10 @@ internal sealed class Journal : IDisposable
         _pieces.Add(body);
     }
 
-    /// <summary>Copies the added records so that <see cref="Write"/> can be deferred.</summary>
-    /// <param name="bytesMax">The limit on unwritten bytes.</param>
-    /// <returns>False if the limit is exceeded, in which case nothing was copied.</returns>
-    internal bool TryKeep(int bytesMax)
-    {
-        if (CountUnwritten() > bytesMax)
-        {
-            return false;
-        }
-
-        foreach (ReadOnlyMemory<byte> piece in _pieces)
-        {
-            _kept.Write(piece.Span);
-        }
-
-        _pieces.Clear();
-        return true;
-    }
-
     /// <summary>Writes the added records in a single call.</summary>
     internal void Write()
     {
         long bytes = CountUnwritten();
-        _pieces.Insert(0, _kept.WrittenMemory);
-
-        // Resetting leaves the bytes intact until more records are copied.
-        _kept.ResetWrittenCount();
         _pieces.RemoveAll(static piece => piece.IsEmpty);
         File.Write(CollectionsMarshal.AsSpan(_pieces), Length);
         _pieces.Clear();
@@ -141,7 +112,7 @@ internal sealed class Journal : IDisposable
 
     private long CountUnwritten()
     {
-        long bytes = _kept.WrittenCount;
+        long bytes = 0;
         foreach (ReadOnlyMemory<byte> piece in _pieces)
         {
             bytes += piece.Length;

@@ -96,6 +96,19 @@ internal sealed class PageFiles(IDisk disk)
         }
     }
 
+    /// <summary>Deletes all files, in an order that leaves a complete earlier state or none after a crash.</summary>
+    internal void DeleteAll()
+    {
+        foreach (ulong number in ListJournals())
+        {
+            DeleteJournal(number);
+            FlushNames();
+        }
+
+        KeepGeneration(0);
+        DeleteParts();
+    }
+
     private static string PrefixOf(ulong generation) =>
         string.Create(CultureInfo.InvariantCulture, $"{DatabasePrefix}{generation:x}-");
 

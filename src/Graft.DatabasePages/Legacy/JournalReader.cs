@@ -18,6 +18,9 @@ internal sealed class JournalReader(ulong number, IDiskFile file, long end)
     /// <summary>The running checksum of the records read so far.</summary>
     internal uint Checksum { get; private set; } = Journal.Seed(number);
 
+    /// <summary>Continues where an earlier reader of the same journal stopped.</summary>
+    internal void Seek(long position, uint checksum) => (Position, Checksum) = (position, checksum);
+
     /// <summary>Reads the next record.</summary>
     /// <param name="kind">The kind of record.</param>
     /// <param name="record">The record's bytes, valid until the next call.</param>

@@ -11,9 +11,15 @@ internal sealed class PageMap
     // The number of bits for a page's index within a record. Every command has far fewer than 2^24 pages.
     private const int PlaceBits = 24;
 
+    // A record is identified by its journal's position in the list, followed by this many bits of offset.
+    private const int OffsetBits = 38;
+
     private readonly PageCatalog _catalog = new();
     private readonly SortedDictionary<string, Layer> _layers = new(StringComparer.Ordinal);
-    private readonly IReadOnlyList<(ulong Number, IDiskFile File, long Length)> _journals;
+    private IReadOnlyList<(ulong Number, IDiskFile File, long Length)> _journals;
+
+    // The end of the last record that was indexed.
+    private (int Journal, long Position, uint Checksum) _end;
 
     /// <summary>Builds the index from journals, oldest first.</summary>
     internal PageMap(
@@ -22,7 +28,7 @@ internal sealed class PageMap
     )
     {
         _journals = journals;
-        ForEachCommand((command, record, _) => Apply(command, record), cancellation);
+        Index(cancellation);
     }
 
     /// <summary>The databases as of the last commit.</summary>
@@ -33,6 +39,35 @@ internal sealed class PageMap
     /// the database grew again.
     /// </summary>
     internal uint FloorOf(string database) => _layers[database].Floor;
+
+    /// <summary>Splits a value of <see cref="CopyPlaces"/> into a record's location and a page's index in it.</summary>
+    internal static (int Journal, long Offset, int Index) Locate(long place) =>
+        (
+            (int)(place >> (PlaceBits + OffsetBits)),
+            (place >> PlaceBits) & ((1L << OffsetBits) - 1),
+            (int)(place & ((1 << PlaceBits) - 1))
+        );
+
+    /// <summary>Indexes the records that were committed since the index was built.</summary>
+    /// <returns>False, without a change, if the journals are not a later state of the indexed ones.</returns>
+    internal bool TryExtend(IReadOnlyList<(ulong Number, IDiskFile File, long Length)> journals)
+    {
+        if (
+            journals[0].Number != _journals[0].Number
+            || journals.Count <= _end.Journal
+            || journals[_end.Journal].Length < _end.Position
+        )
+        {
+            return false;
+        }
+
+        _journals = journals;
+        Index(CancellationToken.None);
+        return true;
+    }
+
+    /// <summary>Returns the place of each page of a database that is in a journal.</summary>
+    internal Dictionary<uint, long> CopyPlaces(string database) => new(_layers[database].Live);
 
     /// <summary>Returns whether a page is in a journal.</summary>
     internal bool Has(string database, uint page) => _layers[database].Live.ContainsKey(page);
@@ -80,6 +115,7 @@ internal sealed class PageMap
                     visit(database, number, pages.AsSpan(place * command.PageSize, command.PageSize));
                 }
             },
+            start: default,
             cancellation
         );
     }
@@ -98,6 +134,7 @@ internal sealed class PageMap
                         visit(bytes);
                     }
                 },
+                start: default,
                 cancellation
             );
         }
@@ -105,17 +142,30 @@ internal sealed class PageMap
 
     private static long PlaceOf(long record, int place) => (record << PlaceBits) | (uint)place;
 
-    private void ForEachCommand(Action<PageCommand, long, ReadOnlyMemory<byte>> visit, CancellationToken cancellation)
+    private void Index(CancellationToken cancellation) =>
+        _end = ForEachCommand((command, record, _) => Apply(command, record), _end, cancellation);
+
+    // Returns the position after the last record.
+    private (int Journal, long Position, uint Checksum) ForEachCommand(
+        Action<PageCommand, long, ReadOnlyMemory<byte>> visit,
+        (int Journal, long Position, uint Checksum) start,
+        CancellationToken cancellation
+    )
     {
-        long record = 0;
-        for (int i = 0; i < _journals.Count; i++)
+        (int Journal, long Position, uint Checksum) end = start;
+        for (int i = start.Journal; i < _journals.Count; i++)
         {
             (ulong number, IDiskFile file, long length) = _journals[i];
             var reader = new JournalReader(number, file, length);
+            if (i == start.Journal && start.Position > 0)
+            {
+                reader.Seek(start.Position, start.Checksum);
+            }
+
             while (reader.TryRead(out RecordKind kind, out ReadOnlyMemory<byte> bytes))
             {
                 cancellation.ThrowIfCancellationRequested();
-                record++;
+                long record = ((long)i << OffsetBits) | (reader.Position - Journal.RecordHeadBytes - bytes.Length);
                 if (kind == RecordKind.Command && PageCommand.TryRead(bytes[sizeof(ulong)..]) is { } command)
                 {
                     visit(command, record, bytes[sizeof(ulong)..]);
@@ -132,7 +182,11 @@ internal sealed class PageMap
                     $"Page journal {number} is corrupt or truncated at offset {reader.Position}."
                 );
             }
+
+            end = (i, reader.Position, reader.Checksum);
         }
+
+        return end;
     }
 
     private void Begin(JournalHead head)

@@ -23,14 +23,10 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
     /// <summary>Whether the snapshot contains incomplete transactions.</summary>
     internal bool HasParts => _partsLength > 0;
 
+    /// <summary>Reads a snapshot after its magic number.</summary>
     internal void Read(Stream from)
     {
         using var reader = new BinaryReader(from, System.Text.Encoding.UTF8, leaveOpen: true);
-        if (reader.ReadUInt32() != PageSnapshot.Magic)
-        {
-            throw new InvalidDataException("The snapshot is not a snapshot of database pages (wrong magic number).");
-        }
-
         (Run, Databases) = JournalHead.ReadCatalog(reader);
         var opened = new Dictionary<int, (PageDatabase Database, IDiskFile File)>();
         try

@@ -1,0 +1,273 @@
+using System.Globalization;
+
+namespace Graft.DatabasePages;
+
+/// <summary>
+/// Applies the operations of a <see cref="TreeBatch"/>. Each is validated before it changes anything, with the same
+/// result on every node.
+/// </summary>
+internal sealed class BatchApplier(TreeState state, TreeLimits limits)
+{
+    private readonly TreeBatchReader _reader = new();
+
+    private TreeView View => state.View;
+
+    /// <summary>Applies operations until one is refused.</summary>
+    internal PageAnswer Apply(ReadOnlyMemory<byte> command)
+    {
+        if (!_reader.TryBegin(command))
+        {
+            return CommandValidator.Malformed;
+        }
+
+        if (CommandValidator.CheckRun(_reader.Run, View.Run, isEnd: false) is { } rejection)
+        {
+            return rejection;
+        }
+
+        for (int position = 0; !_reader.IsAtEnd; position++)
+        {
+            string? problem =
+                position < TreeBatch.OperationsMax && _reader.TryRead() is { } operation
+                    ? Apply(operation, TreeEntry.VersionOf(state.Index, position))
+                    : "The operation is malformed.";
+            if (problem is not null)
+            {
+                return new PageAnswer(PageVerdict.OperationRefused, problem) { Position = position };
+            }
+        }
+
+        return default;
+    }
+
+    private static string? CheckPath(TreePath path) =>
+        path.IsValid
+            ? null
+            : $"'{path}' is not a valid path. A path has at most {TreePath.BytesMax} bytes and a name at most "
+                + $"{TreePath.NameBytesMax}, and no name may be empty, '.' or '..'.";
+
+    private string? Apply(in TreeOperation operation, ulong version) =>
+        operation.Kind switch
+        {
+            TreeOperationKind.Directory => CheckTarget(operation.Path) ?? PutDirectory(operation, version),
+            TreeOperationKind.Write => Write(operation),
+            TreeOperationKind.Publish => CheckTarget(operation.Path) ?? Publish(operation, version),
+            TreeOperationKind.Link => CheckTarget(operation.Path) ?? PutLink(operation, version),
+            TreeOperationKind.Move => CheckPath(operation.Path) ?? Move(operation.Path, new TreePath(operation.Bytes)),
+            TreeOperationKind.Attributes => CheckPath(operation.Path) ?? SetAttributes(operation),
+            TreeOperationKind.Delete => CheckPath(operation.Path) ?? Delete(operation.Path),
+            TreeOperationKind.Discard => Discard(operation.Upload),
+            _ => SetRestoring(operation.Flag),
+        };
+
+    private string? CheckParent(TreePath path) =>
+        CheckPath(path)
+        ?? (
+            View.Find(path.Parent) is { Kind: TreeEntryKind.Directory }
+                ? null
+                : $"'{path}' can't be stored, because '{path.Parent}' is not a replicated directory."
+        );
+
+    private string? CheckTarget(TreePath path) =>
+        CheckParent(path)
+        ?? (
+            View.EntryCount >= limits.EntriesMax && View.Find(path) is null
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"'{path}' can't be stored, because the limit of {limits.EntriesMax:N0} replicated files and "
+                        + $"directories is reached. Delete files, or skip some with --exclude."
+                )
+                : null
+        );
+
+    private string? CheckSpace(long bytes) =>
+        state.Heap.UsedBytes + (BlockHeap.CountBlocks(bytes) * TreeBatch.BlockBytes) > limits.BytesMax
+            ? TooLarge()
+            : null;
+
+    private string TooLarge() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"The replicated files would exceed the limit of {limits.BytesMax:N0} bytes. Delete files, or skip some "
+                + $"with --exclude."
+        );
+
+    private string? PutDirectory(in TreeOperation operation, ulong version)
+    {
+        TreeNode? existing = View.Find(operation.Path) is { Kind: TreeEntryKind.Directory } found ? found : null;
+        TreeNode node = (existing ?? new(state.AllocateId(), TreeEntryKind.Directory) { Version = version }) with
+        {
+            Attributes = operation.Attributes,
+            IsIncomplete = operation.Flag,
+        };
+        if (existing is null)
+        {
+            state.Put(operation.Path, node);
+        }
+        else
+        {
+            state.Update(node);
+        }
+
+        return null;
+    }
+
+    private string? Write(in TreeOperation operation)
+    {
+        StagedEntry? upload = state.FindUpload(operation.Upload);
+        string? problem =
+            operation.Upload == 0 ? "An upload's number must not be zero."
+            : upload is null && state.StagedCount >= limits.EntriesMax ? "Too many uploads are unpublished."
+            : ((long)operation.Block * TreeBatch.BlockBytes) + operation.Bytes.Length > limits.BytesMax ? TooLarge()
+            : CheckSpace(operation.Bytes.Length);
+        if (problem is null)
+        {
+            state.Heap.Write(upload ?? state.BeginUpload(operation.Upload), operation.Block, operation.Bytes.Span);
+        }
+
+        return problem;
+    }
+
+    private string? Publish(in TreeOperation operation, ulong version)
+    {
+        StagedEntry? upload = state.FindUpload(operation.Upload);
+        TreeNode? patched = operation.BaseVersion == 0 ? null : View.Find(operation.Path);
+        if (operation.Size > (ulong)limits.BytesMax)
+        {
+            return TooLarge();
+        }
+
+        if ((upload?.Blocks ?? 0) != operation.Block)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"The upload of '{operation.Path}' has {upload?.Blocks ?? 0} blocks instead of {operation.Block}."
+            );
+        }
+
+        if (
+            operation.BaseVersion != 0
+            && (patched is not { Kind: TreeEntryKind.File } || patched.Version != operation.BaseVersion)
+        )
+        {
+            return $"'{operation.Path}' is no longer the version of the file that the changes are based on.";
+        }
+
+        // A new file takes over its upload's slot, so that the blocks keep their owner.
+        TreeNode node = patched ?? new TreeNode(upload?.Id ?? state.AllocateId(), TreeEntryKind.File);
+        Extent[] added = upload is null ? [] : [.. upload.Extents];
+        if (upload is not null && patched is null)
+        {
+            state.Forget(upload);
+        }
+        else if (upload is not null)
+        {
+            upload.Extents.ForEach(extent => state.Heap.SetOwner(extent, node.Id));
+            upload.Extents.Clear();
+            state.Discard(upload);
+        }
+
+        long size = (long)operation.Size;
+        Extent[] extents = ExtentList.Overlay(node.Extents, added, (uint)BlockHeap.CountBlocks(size), state.Heap.Free);
+        state.Heap.ClearTail(extents, size);
+        TreeNode published = node with
+        {
+            Attributes = operation.Attributes,
+            Size = size,
+            Version = version,
+            Extents = extents,
+        };
+        if (patched is null)
+        {
+            state.Put(operation.Path, published);
+        }
+        else
+        {
+            state.Update(published);
+        }
+
+        return null;
+    }
+
+    private string? PutLink(in TreeOperation operation, ulong version)
+    {
+        ReadOnlySpan<byte> target = operation.Bytes.Span;
+        string? problem =
+            target.Length is 0 or > TreePath.BytesMax || target.Contains((byte)0)
+                ? $"The target of the link '{operation.Path}' is not a valid path."
+                : CheckSpace(target.Length);
+        if (problem is null)
+        {
+            var staged = new StagedEntry(state.AllocateId(), 0);
+            state.Heap.Write(staged, 0, target);
+            state.Put(
+                operation.Path,
+                new TreeNode(staged.Id, TreeEntryKind.Link)
+                {
+                    Attributes = operation.Attributes,
+                    Size = target.Length,
+                    Version = version,
+                    Extents = [.. staged.Extents],
+                }
+            );
+        }
+
+        return problem;
+    }
+
+    private string? Move(TreePath from, TreePath to)
+    {
+        if (View.Find(from) is not { } node)
+        {
+            return $"'{from}' can't be moved, because it isn't replicated.";
+        }
+
+        if (from == to)
+        {
+            return null;
+        }
+
+        string? problem =
+            to.IsAtOrBelow(from) ? $"'{from}' can't be moved into itself."
+            : CheckParent(to) is { } invalid ? invalid
+            : to.Bytes.Length > from.Bytes.Length
+            && View.Walk(node).Any(each => to.Bytes.Length + each.Bytes > TreePath.BytesMax)
+                ? $"'{from}' can't be moved to '{to}', because a path would exceed {TreePath.BytesMax} bytes."
+            : null;
+        if (problem is null)
+        {
+            state.Move(node, to);
+        }
+
+        return problem;
+    }
+
+    private string? SetAttributes(in TreeOperation operation)
+    {
+        if (View.Find(operation.Path) is not { } node)
+        {
+            return $"The attributes of '{operation.Path}' can't be set, because it isn't replicated.";
+        }
+
+        state.Update(node with { Attributes = operation.Attributes });
+        return null;
+    }
+
+    private string? Delete(TreePath path)
+    {
+        state.Delete(View.Find(path));
+        return null;
+    }
+
+    private string? Discard(ulong upload)
+    {
+        state.Discard(state.FindUpload(upload));
+        return null;
+    }
+
+    private string? SetRestoring(bool isRestoring)
+    {
+        state.SetRestoring(isRestoring);
+        return null;
+    }
+}

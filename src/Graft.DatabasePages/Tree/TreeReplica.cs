@@ -1,0 +1,248 @@
+using Graft.Consensus;
+using Graft.Pages;
+using Graft.Storage;
+
+namespace Graft.DatabasePages;
+
+/// <summary>
+/// The replica under rules 2: a tree of directories, files, links and databases in a <see cref="PageStore"/>. The
+/// store's bytes depend only on the log, so its checksums are the digest.
+/// </summary>
+internal sealed class TreeReplica : IPageReplica
+{
+    private const string StoreDirectory = "store";
+    private const int FlushesPerFold = 4;
+    private const int CopyBytes = 1 << 20;
+
+    private readonly IDisk _disk;
+    private readonly PageStore _store;
+    private readonly TreeLimits _limits;
+    private volatile TreeView _view = TreeView.Empty;
+    private Writer? _writer;
+
+    // Whether the next commit is the first of a state that was migrated or restored.
+    private bool _isReplaced;
+
+    // The rows of the replica that this one was migrated from, until they are committed.
+    private IReadOnlyList<StateRow>? _inheritedRows;
+
+    /// <summary>Recovers the store in a group's directory, or creates one without a state.</summary>
+    internal TreeReplica(IDisk disk, PageOptions options)
+    {
+        (_disk, _limits) = (disk, options.Limits);
+        var store = new PageStoreOptions
+        {
+            Inline = options.Inline,
+            FoldBytes = options.JournalBytesMax,
+            FlushBytes = options.JournalBytesMax / FlushesPerFold,
+            ScrubBytesPerSecond = options.DigestBytesPerSecond / FlushesPerFold,
+        };
+        _store = PageStore.Open(
+            disk,
+            StoreDirectory,
+            store with
+            {
+                DirtyBytesMax = (int)Math.Min(store.DirtyBytesMax, options.JournalBytesMax),
+            }
+        );
+    }
+
+    public int Rules => SlotTable.Rules;
+
+    public LogIndex Durable => _store.Durable;
+
+    public bool IsDiscarded => _store.Failure is { IsStateLost: true };
+
+    public TreeView View => _view;
+
+    /// <summary>Whether a state was committed, and has not been discarded because of damage.</summary>
+    internal bool HasState => _store.HasState;
+
+    private Writer Current => _writer ?? throw new InvalidOperationException("The tree is not open.");
+
+    /// <summary>Returns whether a group's directory has a store, with or without a state.</summary>
+    internal static bool Exists(IDisk disk) => PageStore.Exists(disk, StoreDirectory);
+
+    /// <summary>
+    /// Returns the reason why databases can't be migrated, or null. Only a faulty node can cause one.
+    /// </summary>
+    internal static string? CheckNames(IReadOnlyList<PageDatabase> databases)
+    {
+        TreePath[] paths = [.. databases.Select(static database => TreePath.Of(database.Name))];
+        int at = Array.FindIndex(paths, path =>
+            !path.IsValid || Array.Exists(paths, other => other != path && other.IsAtOrBelow(path))
+        );
+        return at < 0 ? null : $"The name of the database '{paths[at]}' can't be used as a path.";
+    }
+
+    public IReadOnlyList<StateRow> Open()
+    {
+        using PagePin pin = _store.Pin(PinKind.Protected);
+        Begin(TreeState.Load(_store, pin.Version.Tag.Span));
+        Current.State.MarkLoaded(pin.Version.Applied.Value);
+        _view = Current.State.View;
+        return [.. _store.Rows.Select(static row => new StateRow(row.Key, row.Value))];
+    }
+
+    /// <summary>
+    /// Copies a state under rules 1 into this replica, which must have none. The next commit is durable.
+    /// </summary>
+    /// <param name="image">The databases and their incomplete transactions.</param>
+    /// <param name="rows">The node's rows in that state.</param>
+    /// <param name="index">The log index of the switch.</param>
+    internal async ValueTask MigrateAsync(PageImage image, IReadOnlyList<StateRow> rows, LogIndex index)
+    {
+        Begin(TreeState.Create(_store, image.Run));
+        TreeState state = Current.State;
+        (state.Index, _inheritedRows, _isReplaced) = (index.Value, rows, true);
+        Dictionary<int, StagedFile> files = [];
+        try
+        {
+            foreach (PageDatabase database in image.Databases)
+            {
+                files.Add(database.Id, _store.Stage(database.PageSize));
+                files[database.Id].SetPageCount(database.Size);
+            }
+
+            await image.ForEachAsync(
+                (database, number, page) => files[database.Id].Write(number, page),
+                pause: null,
+                CancellationToken.None
+            );
+            foreach ((int position, PageDatabase database) in image.Databases.Index())
+            {
+                TreeNode node = state.AddDatabase(TreePath.Of(database.Name), position);
+                _store.Replace(node.StoreFile, files[database.Id]);
+                state.RecordCommit(node, database.Last);
+            }
+        }
+        finally
+        {
+            DisposeAll(files);
+        }
+
+        image.ForEachOpen(part => Current.Transactions.Apply(part), CancellationToken.None);
+    }
+
+    public PageAnswer Apply(ReadOnlyMemory<byte> command, LogIndex index)
+    {
+        Current.State.Index = index.Value;
+        return PageCommand.IsSwitch(command.Span) ? default
+            : TreeBatchReader.IsBatch(command.Span) ? Current.Batches.Apply(command)
+            : Current.Transactions.Apply(command);
+    }
+
+    public void Restore(Stream snapshot)
+    {
+        Dictionary<int, StagedFile> files = [];
+        try
+        {
+            byte[] tag = TreeSnapshot.Read(snapshot, _store, files);
+            foreach (int stale in _view.Files.Keys.Where(id => !files.ContainsKey(id)))
+            {
+                _store.Delete(stale);
+            }
+
+            foreach ((int id, StagedFile file) in files)
+            {
+                _store.Replace(id, file);
+            }
+
+            Begin(TreeState.Load(_store, tag));
+            _isReplaced = true;
+        }
+        finally
+        {
+            DisposeAll(files);
+        }
+    }
+
+    public void Commit(StateCommit commit)
+    {
+        TreeState state = Current.State;
+        IEnumerable<StateRow> rows =
+            _inheritedRows is { } inherited && !commit.ReplacesRows ? inherited.Concat(commit.Rows) : commit.Rows;
+        if (_isReplaced)
+        {
+            state.MarkLoaded(commit.Applied.Index.Value);
+        }
+
+        _store.Commit(
+            commit.Applied.Index,
+            state.PrepareCommit(),
+            [.. rows.Select(static row => new StoreRow(row.Key, row.Value))],
+            commit.ReplacesRows
+        );
+        (_view, _inheritedRows, _isReplaced) = (state.View, null, false);
+    }
+
+    public void Checkpoint() => _store.Flush();
+
+    public TreeImage Capture() => new Image(_view, Pin(PinKind.Protected));
+
+    public IStateImage CaptureSnapshot() => new TreeSnapshot(Pin(PinKind.Protected));
+
+    public IStateDigest BeginDigest()
+    {
+        using PagePin pin = Pin(PinKind.Protected);
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        writer.Write(pin.Version.Tag.Span);
+        foreach (int id in pin.Version.FileIds)
+        {
+            FileVersion file = pin.Version.File(id);
+            writer.Write(id);
+            writer.Write(file.PageSize);
+            writer.Write(file.PageCount);
+            writer.Write(file.Checksum);
+        }
+
+        return StateDigest.Of(StateDigest.Of(bytes.ToArray()));
+    }
+
+    public void Dispose() => _store.Dispose();
+
+    public void Destroy()
+    {
+        Dispose();
+        PageStore.Destroy(_disk, StoreDirectory);
+    }
+
+    /// <summary>Pins the last commit, which is that of <see cref="View"/> unless a commit is in progress.</summary>
+    internal PagePin Pin(PinKind kind) => _store.Pin(kind);
+
+    // Disposing a file that the store has taken does nothing.
+    private static void DisposeAll(Dictionary<int, StagedFile> files)
+    {
+        foreach (StagedFile file in files.Values)
+        {
+            file.Dispose();
+        }
+    }
+
+    private void Begin(TreeState state) =>
+        _writer = new Writer(state, new BatchApplier(state, _limits), new TransactionApplier(_store, state, _limits));
+
+    private sealed record Writer(TreeState State, BatchApplier Batches, TransactionApplier Transactions);
+
+    private sealed class Image(TreeView view, PagePin pin) : TreeImage(view)
+    {
+        internal override IPageSource OpenPages(int storeFile) => pin.Version.File(storeFile);
+
+        internal override void CopyDatabase(int storeFile, IDiskFile to, CancellationToken cancellation)
+        {
+            FileVersion file = pin.Version.File(storeFile);
+            long length = (long)file.PageCount * file.PageSize;
+            byte[] buffer = new byte[Math.Min(length, CopyBytes)];
+            for (long offset = 0; offset < length; offset += buffer.Length)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                Span<byte> run = buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - offset));
+                file.ReadMany((uint)(offset / file.PageSize) + 1, run);
+                to.Write(run, offset);
+            }
+        }
+
+        protected override void Close() => pin.Dispose();
+    }
+}

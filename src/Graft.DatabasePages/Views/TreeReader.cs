@@ -1,0 +1,45 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Answers questions about names and metadata from a <see cref="TreeView"/>.</summary>
+internal abstract class TreeReader : ITreeReader
+{
+    public bool IsRestoring => View.IsRestoring;
+
+    public int EntryCount => View.EntryCount;
+
+    public long TotalBytes => View.TotalBytes;
+
+    /// <summary>The view to answer from. May differ from call to call.</summary>
+    internal abstract TreeView View { get; }
+
+    public bool TryFind(TreePath path, out TreeEntry entry)
+    {
+        TreeView view = View;
+        entry = view.Find(path) is { Id: not 0 } node ? view.EntryOf(node) : default;
+        return entry.Kind != TreeEntryKind.Free;
+    }
+
+    public IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory)
+    {
+        TreeView view = View;
+        return view.Find(directory) is { } node
+            ? [.. node.Children.Select(child => (child.Key.ToArray(), view.EntryOf(view[child.Value])))]
+            : [];
+    }
+
+    public IReadOnlyList<TreePath> ListDatabases()
+    {
+        TreeView view = View;
+        return
+        [
+            .. view
+                .Files.Values.Select(file => view.PathOf(view[file.Entry]))
+                .OrderBy(static path => path.Bytes, TreeNode.ByteOrder),
+        ];
+    }
+
+    public IReadOnlyList<TreePath> ChangedSince(ulong version, out ulong newest) =>
+        View.ChangedSince(version, out newest);
+
+    public abstract ITreeContent? Open(TreePath path);
+}

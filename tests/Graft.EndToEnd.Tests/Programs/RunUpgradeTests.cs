@@ -1,0 +1,129 @@
+using Graft.Testing;
+
+namespace Graft.EndToEnd.Tests.Programs;
+
+/// <summary>Upgrades three machines that run an application from release 0.2.0, one at a time.</summary>
+[Trait("Tier", "All")]
+[Trait("Job", "Packages")]
+public sealed class RunUpgradeTests : IAsyncDisposable
+{
+    private const string Release = "782ee02e";
+    private const string Lost = "confirmed rows are missing";
+
+    // Inserts consecutive rows, and appends one byte to a file outside the machines for each confirmed commit.
+    private const string Application = $"""
+        import os, sqlite3, time
+        db = sqlite3.connect('app.db', isolation_level=None)
+        db.execute('PRAGMA journal_mode=WAL')
+        db.execute('CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, text)')
+        confirmed = open('../confirmed', 'ab', buffering=0)
+        rows, = db.execute('SELECT count(*) FROM t').fetchone()
+        if rows < os.path.getsize('../confirmed') or db.execute('PRAGMA integrity_check').fetchone() != ('ok',):
+            open('../lost', 'w').close()
+        while True:
+            db.execute('INSERT INTO t(text) VALUES (hex(randomblob(500)))')
+            confirmed.write(b'.')
+            time.sleep(0.05)
+        """;
+
+    private readonly GraftNodes _directory = new();
+    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private readonly ProgramMachine?[] _machines = new ProgramMachine?[3];
+
+    private long Confirmed => new FileInfo(_directory.PathOf("confirmed")) is { Exists: true } file ? file.Length : 0;
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ProgramMachine machine in _machines.OfType<ProgramMachine>())
+        {
+            await machine.DisposeAsync();
+        }
+
+        await _directory.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task No_commit_is_lost_and_a_downgrade_works_until_the_last_machine_is_upgraded()
+    {
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("python3");
+        string old = Environment.GetEnvironmentVariable("GRAFT_RELEASED_PROGRAM")
+            ?? await (await ReleasedSources.OfAsync(Release, _directory.Bound)).BuildAsync(
+                "src/Graft.Cli",
+                _directory.Bound
+            );
+        string current = GraftCommand.Program;
+        Array.ForEach([0, 1, 2], at => Start(at, old));
+        await UntilAsync(() => Confirmed > 0);
+
+        // Each machine is down while the other two commit, so each restarted machine has to catch up and vote.
+        foreach (
+            (int at, string program) in ((int, string)[])
+                [(0, current), (1, current), (0, old), (1, current), (0, current), (2, current)]
+        )
+        {
+            await ReplaceAsync(at, program, whileDown: () => Assert.DoesNotContain([0, 1, 2], HasSwitched));
+        }
+
+        await UntilAsync(() => Array.TrueForAll([0, 1, 2], HasSwitched));
+        await ReplaceAsync(0, current);
+        await ReplaceAsync(1, current);
+        await ReplaceAsync(2, old);
+
+        // The old release must halt at the switch, instead of ignoring it and continuing with stale databases.
+        await UntilAsync(() => _machines[2]!.Said.Contains("was written by a newer program", StringComparison.Ordinal));
+        await ReplaceAsync(2, current);
+        await ReplaceAsync(0, current);
+        Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
+    }
+
+    private bool HasSwitched(int at) =>
+        _directory.PathOf($"machine{at}/data/pages/g2") is var replica
+        && File.Exists(Path.Join(replica, "store", "control"))
+        && Directory.GetFiles(replica).Length == 0;
+
+    private void Start(int at, string program)
+    {
+        string[] arguments =
+        [
+            "run",
+            _nodes[at],
+            "-c",
+            string.Join(',', _nodes),
+            "--data",
+            "data",
+            "--database",
+            "app.db",
+        ];
+        var machine = new ProgramMachine(
+            Directory.CreateDirectory(_directory.PathOf($"machine{at}")).FullName,
+            [.. arguments, "--", "python3", "-c", Application]
+        )
+        {
+            Program = program,
+        };
+        _machines[at] = machine;
+        machine.Start();
+    }
+
+    private async Task ReplaceAsync(int at, string program, Action? whileDown = null)
+    {
+        await _machines[at]!.DisposeAsync();
+        long before = Confirmed;
+        await UntilAsync(() => Confirmed > before + 3);
+        whileDown?.Invoke();
+        Start(at, program);
+    }
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            Assert.False(
+                _directory.Bound.IsCancellationRequested,
+                string.Join("\n---\n", _machines.Select(static machine => machine?.Said))
+            );
+            await Task.Delay(50, TestContext.Current.CancellationToken);
+        }
+    }
+}
