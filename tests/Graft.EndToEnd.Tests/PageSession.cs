@@ -168,7 +168,7 @@ internal sealed partial class PageSession : IDisposable
                 Prerequisite.RequireProgram(program.Value);
             }
 
-            if (command.Text.StartsWith("graft run -c ", StringComparison.Ordinal))
+            if (command.Text.Split(' ') is ["graft", "run", "-c" or "--trial", ..])
             {
                 Prerequisite.RequireLinuxX64();
             }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
@@ -48,14 +47,14 @@ public sealed class HealthTests : IAsyncDisposable
         Prerequisite.RequireProgram("python3");
         StartMachines();
 
-        // The application crashes on all machines. The one that has just handed over is a standby.
-        await WaitAsync(() => _machines.TrueForAll(static machine => Logged(machine, "(3 in a row)")));
+        // The application crashes on all machines. The first one hands over, and becomes a standby.
+        await WaitAsync(() => _machines.Exists(HasHandedOver));
+        ProgramMachine standby = _machines.Find(HasHandedOver)!;
         GraftCommand check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
         GraftCommand doctor = await GraftAsync(_root, "doctor", "-c", _nodes[0]);
         Assert.Equal(8, check.Code);
         Assert.Contains("application-", check.Out, StringComparison.Ordinal);
         Assert.Contains("The application exited with code 1.", doctor.Out, StringComparison.Ordinal);
-        ProgramMachine standby = _machines.Where(static machine => Logged(machine, "[1609]")).MaxBy(LastHandover)!;
         Assert.Contains("no such table: settings", standby.Said, StringComparison.Ordinal);
 
         GraftCommand repair = await GraftAsync(
@@ -82,13 +81,7 @@ public sealed class HealthTests : IAsyncDisposable
     private static bool Logged(ProgramMachine machine, string text) =>
         machine.Said.Contains(text, StringComparison.Ordinal);
 
-    private static DateTimeOffset LastHandover(ProgramMachine machine) =>
-        DateTimeOffset.Parse(
-            machine.Said.Split('\n').Last(static line => line.Contains("[1609]", StringComparison.Ordinal)).Split(' ')[
-                0
-            ],
-            CultureInfo.InvariantCulture
-        );
+    private static bool HasHandedOver(ProgramMachine machine) => Logged(machine, "Moving the application to");
 
     private void StartMachines()
     {
