@@ -6,8 +6,13 @@ using StoreNode = Graft.IRaftNode<Store, Change, Outcome>;
 // compare-and-set, and If-None-Match: * writes only if the key does not exist.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Services.AddGraft<Store, Change, Outcome>(builder.Configuration.GetSection("Graft"));
+builder.Services.AddHealthChecks();
 WebApplication app = builder.Build();
 app.UseGraftFailures();
+
+// These paths have two segments, so that they can't be mistaken for keys.
+app.MapHealthChecks("/health/live", new() { Predicate = check => check.Tags.Contains("live") });
+app.MapHealthChecks("/health/ready", new() { Predicate = check => check.Tags.Contains("ready") });
 
 app.MapGet(
     "/{key}",

@@ -1,10 +1,12 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Graft;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
-builder.Services.AddGraft<Counter, Add, long>(builder.Configuration.GetSection("Graft"));
+var options = builder.Configuration.GetSection("Graft");
+builder.Services.AddGraft<Counter, Add, long>(options, Json.Default.Add, Json.Default.Int64);
 builder.Services.AddHostedService<Ticker>();
 await builder.Build().RunAsync();
 
@@ -17,10 +19,16 @@ class Counter : IStateMachine<Add, long>
 
     public long Apply(Add command, AppliedAt at) => _total += command.Amount;
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _total);
+    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _total, Json.Default.Int64);
 
-    public void Load(Stream snapshot) => _total = JsonSerializer.Deserialize<long>(snapshot);
+    public void Load(Stream snapshot) => _total = JsonSerializer.Deserialize(snapshot, Json.Default.Int64);
 }
+
+// Generates the JSON code at build time, so that the application can be trimmed and published with Native AOT.
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Add))]
+[JsonSerializable(typeof(long))]
+partial class Json : JsonSerializerContext;
 
 // Each node adds 1 to the counter every second. Commands can be proposed on any node.
 class Ticker(RaftNode<Counter, Add, long> counter) : BackgroundService

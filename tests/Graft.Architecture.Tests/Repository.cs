@@ -199,6 +199,7 @@ internal static class Repository
             "Writes",
             "Guards",
             "Runtime",
+            "Backups",
             "Network",
             "Node",
             "External",

@@ -72,6 +72,23 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         await _session.AssertAsync(_bound.Token);
     }
 
+    [Theory]
+    [InlineData("PublishTrimmed")]
+    [InlineData("PublishAot")]
+    public async Task The_template_is_published_without_warnings_and_runs_on_three_nodes(string property)
+    {
+        Assert.SkipUnless(TestTier.Size(false, false, soak: true), "Publishing takes minutes. Run ./test --long.");
+        Prerequisite.RequireProgram(Prerequisite.IsOnPath("clang") ? "clang" : "gcc");
+        TypeSource();
+        Type("dotnet new install Graft.Templates && dotnet new graft -o Tally && cd Tally");
+        Type($"dotnet publish -p:{property}=true -p:TrimmerSingleWarn=false -warnaserror -o ../published");
+        TypeThreeNodes(
+            "Graft__DataDirectory=data/$node Graft__Listen=${nodes[node - 1]} "
+                + "Graft__Peers=${nodes[0]},${nodes[1]},${nodes[2]} ../published/Tally"
+        );
+        await _session.AssertAsync(_bound.Token);
+    }
+
     [Fact]
     public async Task The_program_of_the_template_runs_in_a_new_console_project()
     {
@@ -110,7 +127,8 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         Type("sed -i \"s/:4101/:${ports[0]}/; s/:4102/:${ports[1]}/; s/:4103/:${ports[2]}/\" Properties/launch*");
         Type("dotnet build -warnaserror");
         Type("totals() { grep -c ^total node$1.log; }; counts() { until (($(totals $1) > $2)); do sleep 0.1; done; }");
-        Type($"set -m; for node in 1 2 3; do {start} > node$node.log & pids[node]=$!; counts $node 1; done");
+        Type($"set -m; for node in 3 2 1; do : > node$node.log; {start} >> node$node.log & pids[node]=$!; done");
+        Type("counts 1 1 && counts 2 1 && counts 3 1");
         Type("kill -9 -- -${pids[1]}; counts 2 $(($(totals 2) + 2)) && counts 3 $(($(totals 3) + 2))");
         Type("grep -h ^total node?.log | sort | uniq -d");
         Type("kill -- -${pids[2]} -${pids[3]}; wait ${pids[2]} ${pids[3]}");

@@ -78,6 +78,34 @@ public sealed class RealNodeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_disk_counter_is_restored_from_a_backup()
+    {
+        string backup = Path.Join(_directory.FullName, "counter.backup");
+        string database = Path.Join(_directory.FullName, "counter.db");
+        await using (
+            GraftNode node = await GraftNode.StartAsync(Options, () => new DiskCounter(database), _limit.Token)
+        )
+        {
+            await node.Group().WriteAsync(new byte[1]);
+            await Operations.BackUpAsync(node, backup);
+            await node.Group().WriteAsync(new byte[1]);
+        }
+
+        NodeOptions options = Options;
+        options.DataDirectory += "-restored";
+        ClusterId cluster = Operations.Restore(backup, options.DataDirectory);
+        await using GraftNode restored = await GraftNode.StartAsync(
+            options,
+            () => new DiskCounter($"{database}2"),
+            _limit.Token
+        );
+        WriteResult next = await restored.Group().WriteAsync(new byte[1]);
+
+        Assert.Equal(cluster, restored.Cluster);
+        Assert.Equal(2, BinaryPrimitives.ReadInt64LittleEndian(next.Answer.Span));
+    }
+
+    [Fact]
     public async Task The_id_of_a_deleted_group_cannot_be_reused()
     {
         await using GraftNode node = await GraftNode.StartAsync(Options, (GroupId _) => new Shard(), _limit.Token);

@@ -138,7 +138,9 @@ public sealed class HostingTests
         };
         List<string> inCode = [];
         var usual = new NodeOptions();
-        string[] done = [.. section.Keys.Select(static key => key.Split(':')[0])];
+
+        // Peers and BootstrapExpect exclude Join, so PeersTests covers them.
+        string[] done = [.. section.Keys.Select(static key => key.Split(':')[0]), "Peers", "BootstrapExpect"];
         foreach (
             PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => !done.Contains(option.Name))
         )

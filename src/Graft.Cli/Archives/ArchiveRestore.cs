@@ -24,7 +24,7 @@ internal sealed class ArchiveRestore
 
     private readonly Option<string?> _to = new("--to")
     {
-        Description = "Restore an archive to this new file without changing the cluster",
+        Description = "Restore an archive to this new file, or a state machine's backup to this data directory",
         HelpName = "path",
     };
 
@@ -56,6 +56,13 @@ internal sealed class ArchiveRestore
                 "graft help continuous-backup"
             );
     }
+
+    /// <summary>Returns the value of <c>--to</c> for the backup of a state machine, or null if absent.</summary>
+    /// <exception cref="FailureException">A flag selects a restore point, but the backup has only one.</exception>
+    internal string? DirectoryFor(Invocation run, string given) =>
+        Array.Find([_before, _at], option => run.Typed.GetValue(option) is not null) is { } typed
+            ? throw Failure.Usage($"{typed.Name} can only be used with an archive, but '{given}' is a file")
+            : run.Typed.GetValue(_to);
 
     /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>
     internal bool IsToFile(Invocation run) => run.Typed.GetValue(_to) is not null;

@@ -29,10 +29,26 @@ internal static class BackupVerb
                 "The backup is an ordinary SQLite database with a consistent copy of all data.",
                 "Writes continue during the backup. The file appears under its final name only",
                 "after it has been fully downloaded and verified.",
+                "If the cluster replicates an application's own state machine, the backup",
+                "contains a snapshot of each group instead.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
+            if (await StateBackup.IsSupportedAsync(run, cancellation))
+            {
+                return run.Typed.GetValue(database) is null
+                    ? await StateBackup.RunAsync(
+                        run,
+                        connection,
+                        run.Typed.GetValue(path)!,
+                        run.Typed.GetValue(force),
+                        run.Typed.GetValue(stale),
+                        cancellation
+                    )
+                    : throw Failure.Usage("--database can't be used, because this cluster has no SQL database");
+            }
+
             long began = run.Terminal.Time.GetTimestamp();
             Backup backup = await Backup.FetchAsync(
                 run,

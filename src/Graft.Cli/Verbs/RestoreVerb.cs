@@ -41,12 +41,24 @@ internal static class RestoreVerb
                 "For an archive, the default is the latest restore point. Use --before or --at to",
                 "choose another. If that point can't be restored exactly, the command fails",
                 "unless you add --allow-older.",
+                "A backup of an application's own state machine is restored with --to, into the",
+                "empty data directory of the first node of a new cluster.",
             ],
         };
         archive.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
             string given = run.Typed.GetValue(path)!;
+            if (StateRestore.IsBackup(given))
+            {
+                return await StateRestore.RunAsync(
+                    run,
+                    given,
+                    archive.DirectoryFor(run, given),
+                    run.Typed.GetValue(dryRun)
+                );
+            }
+
             bool isArchive = archive.IsArchiveRestore(run, given);
             if (isArchive && archive.IsToFile(run))
             {

@@ -98,6 +98,18 @@ public static class CallMethod
     internal const ushort CheckSwitch = 16;
 
     /// <summary>
+    /// Asks whether a node serves <see cref="Backup"/>. No request body. The response is only a status.
+    /// </summary>
+    internal const ushort ProbeBackup = 20;
+
+    /// <summary>
+    /// Reads a backup of all groups in chunks. The request that starts a backup is <c>stale u8 · read timeout in ms
+    /// u32</c>, and an empty request on the same connection continues the backup. Response: the next chunk, or nothing
+    /// at the end. Never forwarded.
+    /// </summary>
+    internal const ushort Backup = 21;
+
+    /// <summary>
     /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
     /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.

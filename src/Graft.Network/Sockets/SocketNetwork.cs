@@ -156,6 +156,18 @@ public sealed class SocketNetwork : INetwork
         }
     }
 
+    async ValueTask<IReadOnlyList<string>> INetwork.ResolveAllAsync(string host, CancellationToken cancellation)
+    {
+        try
+        {
+            return [.. (await Dns.GetHostAddressesAsync(host, cancellation)).Select(static ip => ip.ToString())];
+        }
+        catch (SocketException exception)
+        {
+            throw new IOException($"Can't resolve {host}: {exception.Message.TrimEnd('.')}.", exception);
+        }
+    }
+
     /// <summary>
     /// Takes over a socket accepted by another listener, if the first bytes received are those of the Graft protocol.
     /// </summary>

@@ -24,6 +24,11 @@ public interface INetwork
     /// <exception cref="OperationCanceledException">The operation was canceled. No listener is left open.</exception>
     ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation);
 
+    /// <summary>Returns all IP addresses of a host. A network without DNS returns the host itself.</summary>
+    /// <exception cref="IOException">The name is unknown, or the lookup failed.</exception>
+    internal ValueTask<IReadOnlyList<string>> ResolveAllAsync(string host, CancellationToken cancellation) =>
+        new([host]);
+
     /// <summary>
     /// Subscribes to events that are not tied to a connection, such as successful and failed certificate reloads.
     /// </summary>

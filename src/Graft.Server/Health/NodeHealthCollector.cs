@@ -17,6 +17,7 @@ internal sealed class NodeHealthCollector : IDisposable
     internal NodeHealthCollector(ClusterView cluster, MetricsPage metrics, ISqlDatabase database)
     {
         (_cluster, _backups, Database) = (cluster, new LastBackupFile(cluster.Options.DataDirectory), database);
+        cluster.Node.Runtime.Callbacks.BackedUp += RecordBackup;
         _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
         _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
         _timer = TimeProvider.System.CreateTimer(

@@ -337,6 +337,7 @@ public sealed class ServerOptions
     {
         NodeOptions node = _node.Copy();
         node.Listen = listens;
+        node.HasDatabaseBackup = StateMachine is null;
         node.Logger = LoggerFactory?.CreateLogger("Graft");
         ConfigureNode?.Invoke(node);
         return node;

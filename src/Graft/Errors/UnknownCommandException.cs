@@ -3,13 +3,17 @@ namespace Graft;
 /// <summary>
 /// Thrown for a committed command that the proposing application could deserialize but this one cannot.
 /// </summary>
-internal sealed class UnknownCommandException(Type type, string? reason)
-    : Exception(
-        $"The application on this node cannot fully deserialize the command as {type.Name}, although the "
-            + "application that proposed the command could. "
-            + $"{reason ?? "Its type is unknown."} "
-            + $"If a newer version proposed the command, upgrade the application on this node. If {type.Name} was "
-            + "changed, it must still be able to read old commands: use [JsonPropertyName] to keep the old name of "
-            + "a member, give each new parameter a default value, and keep the discriminator of each derived type "
-            + "(see 'graft help library')."
-    );
+internal sealed class UnknownCommandException(string message) : Exception(message)
+{
+    /// <summary>Creates the exception for a JSON command.</summary>
+    internal UnknownCommandException(Type type, string? reason)
+        : this(
+            $"The application on this node cannot fully deserialize the command as {type.Name}, although the "
+                + "application that proposed the command could. "
+                + $"{reason ?? "Its type is unknown."} "
+                + $"If a newer version proposed the command, upgrade the application on this node. If {type.Name} was "
+                + "changed, it must still be able to read old commands: use [JsonPropertyName] to keep the old name of "
+                + "a member, give each new parameter a default value, and keep the discriminator of each derived type "
+                + "(see 'graft help library')."
+        ) { }
+}

@@ -133,12 +133,15 @@ internal sealed class WriteIntake
     }
 
     /// <summary>
-    /// Validates a command created by another process, if this node is the leader and will propose the command.
+    /// Validates a command created by another process, if this node is the leader and will propose the command, or if
+    /// the gate requires its marker.
     /// </summary>
     /// <returns>The bytes to propose.</returns>
     /// <exception cref="RejectedException">The state machine cannot read the command.</exception>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) =>
-        _commands is { } known && command.Length <= _settings.CommandBytesMax && _view.Now.Role == Role.Leader
+        _commands is { } known
+        && command.Length <= _settings.CommandBytesMax
+        && (_view.Now.Role == Role.Leader || known is IMarkingGate { RequiresMarker: true })
             ? known.Admit(command)
             : command;
 

@@ -28,7 +28,11 @@ public interface INodeGuard : ILogins
     /// <returns>Null to accept the connection; otherwise the reason for the rejection.</returns>
     HelloRefusal? Judge(Hello hello);
 
-    /// <summary>Authorizes a client call that neither reads nor writes the state machine.</summary>
+    /// <summary>Authorizes a client call that is neither a query nor a write.</summary>
+    /// <remarks>
+    /// These calls include membership changes and backups of the whole state. Permit methods that you don't know only
+    /// to administrators.
+    /// </remarks>
     /// <param name="caller">The client's handshake.</param>
     /// <param name="method">One of the <see cref="CallMethod"/> values.</param>
     /// <exception cref="RejectedException">

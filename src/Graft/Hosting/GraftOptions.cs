@@ -8,7 +8,8 @@ namespace Graft;
 /// <remarks>
 /// The section can set every string, numeric, time span and Boolean option of <see cref="NodeOptions"/>, including
 /// those that have no property here. The exception is <see cref="NodeOptions.Found"/>, which is true if
-/// <see cref="Join"/> is empty. Use <see cref="ConfigureNode"/> for options that the section cannot set.
+/// <see cref="Join"/> and <see cref="Peers"/> are empty. Use <see cref="ConfigureNode"/> for options that the section
+/// cannot set.
 /// </remarks>
 public sealed class GraftOptions
 {
@@ -27,7 +28,8 @@ public sealed class GraftOptions
 
     /// <summary>
     /// Gets or sets the address at which other nodes reach this one, as <c>host:port</c>, if different from
-    /// <see cref="Listen"/>. Required if the node listens on 0.0.0.0 or [::].
+    /// <see cref="Listen"/>. Required if the node listens on 0.0.0.0 or [::], unless one of the
+    /// <see cref="Peers"/> is an address of this machine.
     /// </summary>
     public string? Advertised { get; set; }
 
@@ -52,9 +54,19 @@ public sealed class GraftOptions
         set => Node.Tls = value;
     }
 
+    /// <inheritdoc cref="NodeOptions.Peers"/>
+    public IList<string> Peers { get; } = [];
+
+    /// <inheritdoc cref="NodeOptions.BootstrapExpect"/>
+    public int BootstrapExpect
+    {
+        get => Node.BootstrapExpect;
+        set => Node.BootstrapExpect = value;
+    }
+
     /// <summary>
-    /// Gets the addresses of nodes in the cluster to join, each as <c>host:port</c>. If the list is empty, a node with
-    /// an empty data directory bootstraps a new cluster.
+    /// Gets the addresses of nodes in the cluster to join, each as <c>host:port</c>. If this list and
+    /// <see cref="Peers"/> are empty, a node with an empty data directory bootstraps a new cluster.
     /// </summary>
     public IList<string> Join { get; } = [];
 
@@ -149,12 +161,20 @@ public sealed class GraftOptions
         NodeOptions options = Node.Copy();
         options.Listen = Parse(Listen, nameof(Listen)) ?? default;
         options.Advertised = Advertised is null ? null : Parse(Advertised, nameof(Advertised));
-        options.Found = Join.Count == 0;
+        options.Found = Join.Count == 0 && Peers.Count == 0;
         foreach (string address in Join)
         {
             if (Parse(address, nameof(Join)) is { } parsed)
             {
                 options.Join.Add(parsed);
+            }
+        }
+
+        foreach (string address in Peers)
+        {
+            if (Parse(address, nameof(Peers)) is { } parsed)
+            {
+                options.Peers.Add(parsed);
             }
         }
 

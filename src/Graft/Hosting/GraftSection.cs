@@ -12,7 +12,7 @@ namespace Graft;
 /// </remarks>
 internal static class GraftSection
 {
-    // NodeOptions.Found is not configurable: it is true if and only if Join is empty.
+    // NodeOptions.Found is not configurable: it is true if and only if Join and Peers are empty.
     private static readonly Option[] Options =
     [
         Text(nameof(NodeOptions.DataDirectory), static (options, value) => options.Node.DataDirectory = value),
@@ -37,6 +37,8 @@ internal static class GraftSection
         Text(nameof(GraftOptions.Listen), static (options, value) => options.Listen = value),
         Text(nameof(GraftOptions.Advertised), static (options, value) => options.Advertised = value),
         new(nameof(GraftOptions.Join), BindJoin),
+        new(nameof(GraftOptions.Peers), BindPeers),
+        Number(nameof(NodeOptions.BootstrapExpect), static (node, value) => node.BootstrapExpect = value),
         new(nameof(GraftOptions.Tls), BindTls),
     ];
 
@@ -82,6 +84,20 @@ internal static class GraftSection
         foreach (IConfigurationSection element in list.GetChildren())
         {
             options.Join.Add(element.Value ?? "");
+        }
+    }
+
+    // A comma-separated string is accepted too, because it fits in one environment variable. The string replaces a
+    // list from another configuration source. As for Join, an empty value becomes an invalid address.
+    private static void BindPeers(GraftOptions options, IConfigurationSection list)
+    {
+        bool isString = list.Value is { } text && (text.Length > 0 || !list.GetChildren().Any());
+        IEnumerable<string> addresses = isString
+            ? list.Value!.Split(',', StringSplitOptions.TrimEntries)
+            : list.GetChildren().Select(static element => element.Value ?? "");
+        foreach (string address in addresses)
+        {
+            options.Peers.Add(address);
         }
     }
 

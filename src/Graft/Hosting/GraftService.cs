@@ -119,7 +119,7 @@ internal sealed partial class GraftService(
             }
 
             Log.Started(logger, node.Id, node.Cluster, Describe(node.Origin), node.Address.ToString());
-            if (node.Origin == NodeOrigin.Founded)
+            if (node.Origin == NodeOrigin.Founded && nodeOptions.Peers.Count == 0)
             {
                 Log.Founded(
                     logger,

@@ -79,18 +79,46 @@ public static class GraftServiceCollectionExtensions
         var hosted = new HostedNode();
         AddNode(services, section, hosted, (provider, group) =>
             new TypedStateMachine<TCommand, TResult>(
-                group == GraftNode.DefaultGroup
-                    ? provider.GetRequiredService<TMachine>()
-                    : ActivatorUtilities.CreateInstance<TMachine>(provider),
+                CreateMachine<TMachine>(provider, group),
                 commands,
                 results,
                 warn: reason => MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)
             )
         );
-        services.AddSingleton<TMachine>();
-        var node = new RaftNode<TMachine, TCommand, TResult>(commands, results, hosted);
-        services.AddSingleton<IRaftNode<TMachine, TCommand, TResult>>(node);
-        return services.AddSingleton(node);
+        return AddTypedNode(services, new RaftNode<TMachine, TCommand, TResult>(commands, results, hosted));
+    }
+
+    /// <summary>
+    /// Adds a node with a replicated state machine. Commands and results are serialized in a format of your choice,
+    /// such as MemoryPack or Protocol Buffers.
+    /// </summary>
+    /// <param name="services">The host's service collection.</param>
+    /// <param name="section">The configuration section with the <see cref="GraftOptions"/>.</param>
+    /// <param name="commands">The serializer for commands, which must be the same on every node.</param>
+    /// <param name="results">The serializer for results, which must be the same on every node.</param>
+    /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"/>
+    public static IServiceCollection AddGraft<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
+        TCommand,
+        TResult
+    >(
+        this IServiceCollection services,
+        IConfiguration section,
+        IGraftSerializer<TCommand> commands,
+        IGraftSerializer<TResult> results
+    )
+        where TMachine : class, IStateMachine<TCommand, TResult>
+    {
+        ArgumentNullException.ThrowIfNull(commands);
+        ArgumentNullException.ThrowIfNull(results);
+        var codec = new SerializerCodec<TCommand, TResult>(commands, results);
+        var hosted = new HostedNode();
+        AddNode(services, section, hosted, (provider, group) =>
+            new TypedStateMachine<TCommand, TResult>(CreateMachine<TMachine>(provider, group), codec, warn: reason =>
+                MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)
+            )
+        );
+        return AddTypedNode(services, new RaftNode<TMachine, TCommand, TResult>(codec, hosted));
     }
 
     /// <summary>
@@ -152,6 +180,22 @@ public static class GraftServiceCollectionExtensions
             )
             : services.AddSingleton(new HostedGroup(id, machine));
     }
+
+    private static TMachine CreateMachine<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine
+    >(IServiceProvider provider, GroupId group)
+        where TMachine : class =>
+        group == GraftNode.DefaultGroup
+            ? provider.GetRequiredService<TMachine>()
+            : ActivatorUtilities.CreateInstance<TMachine>(provider);
+
+    private static IServiceCollection AddTypedNode<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
+        TCommand,
+        TResult
+    >(IServiceCollection services, RaftNode<TMachine, TCommand, TResult> node)
+        where TMachine : class, IStateMachine<TCommand, TResult> =>
+        services.AddSingleton<TMachine>().AddSingleton<IRaftNode<TMachine, TCommand, TResult>>(node).AddSingleton(node);
 
     private static IServiceCollection AddNode(
         IServiceCollection services,

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Graft.Consensus;
 
@@ -15,12 +14,13 @@ namespace Graft;
 public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, TCommand, TResult>
     where TMachine : class, IStateMachine<TCommand, TResult>
 {
-    private readonly CommandCodec<TCommand> _commands;
-    private readonly JsonTypeInfo<TResult> _results;
+    private readonly ITypedCodec<TCommand, TResult> _codec;
     private readonly HostedNode _hosted;
 
-    internal RaftNode(JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results, HostedNode hosted) =>
-        (_commands, _results, _hosted) = (new CommandCodec<TCommand>(commands), results, hosted);
+    internal RaftNode(JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results, HostedNode hosted)
+        : this(new JsonCodec<TCommand, TResult>(commands, results), hosted) { }
+
+    internal RaftNode(ITypedCodec<TCommand, TResult> codec, HostedNode hosted) => (_codec, _hosted) = (codec, hosted);
 
     /// <summary>Gets the underlying node, for untyped operations such as membership, leadership and status.</summary>
     /// <exception cref="InvalidOperationException">
@@ -57,10 +57,10 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <inheritdoc/>
     public async ValueTask<WriteResult<TResult>> WriteAsync(TCommand command, CancellationToken cancellation = default)
     {
-        byte[] bytes = _commands.Write(command);
+        byte[] bytes = _codec.WriteCommand(command);
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
         WriteResult written = await node.Group().WriteCheckedAsync(bytes, cancellation);
-        return new WriteResult<TResult>(written.Index, ReadResult(written));
+        return new WriteResult<TResult>(written.Index, _codec.ReadResult(written));
     }
 
     /// <inheritdoc/>
@@ -86,32 +86,6 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         }
 
         return (await node.Group().ResolveAsync(write, timeout).AsTask().WaitAsync(cancellation)).Index;
-    }
-
-    private TResult ReadResult(in WriteResult written)
-    {
-        if (written.Answer.Span.SequenceEqual(TypedAnswer.NotUnderstood.Span))
-        {
-            // The command was proposed by a version that didn't validate commands. Deserializing this marker would
-            // return a result that was never computed.
-            throw new JsonException(
-                $"The state machine that handled entry {written.Index} does not recognize this "
-                    + $"{typeof(TCommand).Name} and ignored the command. Update the application on all nodes."
-            );
-        }
-
-        try
-        {
-            return JsonSerializer.Deserialize(written.Answer.Span, _results)!;
-        }
-        catch (NotSupportedException exception)
-        {
-            throw new JsonException(
-                $"The command was applied at entry {written.Index}, but its result cannot be deserialized as "
-                    + $"{typeof(TResult).Name}. {exception.Message}",
-                exception
-            );
-        }
     }
 
     /// <inheritdoc/>

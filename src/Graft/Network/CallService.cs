@@ -25,8 +25,19 @@ internal sealed class CallService(
     /// <inheritdoc cref="NodeSeams.Router"/>
     internal ICallRouter? Router { get; init; }
 
+    /// <summary>Null if the node is backed up in another way.</summary>
+    internal BackupService? Backups { private get; init; }
+
     internal async ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
+        // The response reveals no data, so any client that may connect may ask.
+        if (request.Method == CallMethod.ProbeBackup)
+        {
+            return Backups is null
+                ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
+                : Done(default);
+        }
+
         if (runtime.Find(request.Group) is not { } group)
         {
             return
@@ -76,6 +87,7 @@ internal sealed class CallService(
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
+                CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,
@@ -191,8 +203,8 @@ internal sealed class CallService(
                 Router is { } router && query is { } admitted
                     ? await router.TryReadAsync(group.Id, admitted, call.Consistency, request.Remaining, cancellation)
                     : null;
-            QueryResult result =
-                routed ?? await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
+            QueryResult result = routed
+                ?? await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
             return result.Answer.Length <= ResultBytesMax
                 ? Done(ReadReply.Encode(result)) with
                 {

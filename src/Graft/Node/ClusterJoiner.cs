@@ -50,9 +50,9 @@ internal sealed class ClusterJoiner(
                     .Select(group => requests.CreateAtBootstrapAsync(group, own, cancellation))
             );
         }
-        else if (own is not null && (options.Join.Count > 0 || options.Found))
+        else if (own is not null && (options.HasSeeds || options.Found))
         {
-            bool isJoining = options.Join.Count > 0 && (isNewNode || own.View.Membership.Members.IsEmpty);
+            bool isJoining = options.HasSeeds && (isNewNode || own.View.Membership.Members.IsEmpty);
             Origin = isJoining ? NodeOrigin.Joined : NodeOrigin.Known;
             missing =
             [

@@ -12,7 +12,8 @@ public sealed partial class GraftNode
 {
     /// <summary>
     /// Starts a node that uses the real disk, clock and network. Completes once the node is listening and, if
-    /// configured to, has joined the cluster. Restoring the state may still be in progress at that point.
+    /// configured to, has joined the cluster, which with <see cref="NodeOptions.Peers"/> includes waiting for the other
+    /// nodes. Restoring the state may still be in progress at that point.
     /// </summary>
     /// <remarks>
     /// If the start fails, all components that were already started are stopped. The data directory may have been
@@ -40,9 +41,9 @@ public sealed partial class GraftNode
     /// An existing cluster has a member at this address. Nothing was written.
     /// </exception>
     /// <exception cref="IOException">
-    /// The port is in use; no node of the cluster to join responded; the node did not join in time
-    /// (<see cref="NodeOptions.JoinTimeout"/>) or was stopped while joining; or the disk is too full for the end of the
-    /// log to be made durable, which freeing space fixes.
+    /// The port is in use; a restore into the directory was interrupted; no node of the cluster to join responded; the
+    /// node did not join in time (<see cref="NodeOptions.JoinTimeout"/>) or was stopped while joining; or the disk is
+    /// too full for the end of the log to be made durable, which freeing space fixes.
     /// </exception>
     /// <exception cref="GraftException">
     /// A bootstrapping node could not write its own address to the log in time.
@@ -131,8 +132,45 @@ public sealed partial class GraftNode
         // Start on the node's scheduling context, because the node's loops continue on the context that they started
         // on. On the caller's context, they could end up waiting for a UI thread to become idle.
         Task<GraftNode>? starting = null;
-        new NodeScheduler(seams.Context).Start(() => starting = StartCoreAsync(options, seams, machines, cancellation));
+        new NodeScheduler(seams.Context).Start(() => starting = EnterAsync(options, seams, machines, cancellation));
         return starting!;
+    }
+
+    private static async Task<GraftNode> EnterAsync(
+        NodeOptions options,
+        NodeSeams seams,
+        Func<GroupId, IStateMachine?> machines,
+        CancellationToken cancellation
+    )
+    {
+        BackupRestorer.ThrowIfInterrupted(seams.Disk);
+        if (options.Peers.Count == 0)
+        {
+            return await StartCoreAsync(options, seams, machines, cancellation);
+        }
+
+        var bootstrap = new PeerBootstrap(options, seams);
+        GraftNode node;
+        try
+        {
+            node = await StartCoreAsync(await bootstrap.DecideAsync(cancellation), seams, machines, cancellation);
+        }
+        catch (FoundingRefusedException refused)
+        {
+            bootstrap.RecordRefusal(refused);
+            node = await StartCoreAsync(await bootstrap.DecideAsync(cancellation), seams, machines, cancellation);
+        }
+
+        try
+        {
+            bootstrap.End();
+            return node;
+        }
+        catch (DiskException)
+        {
+            await node.DisposeAsync();
+            throw;
+        }
     }
 
     private static async Task<GraftNode> StartCoreAsync(

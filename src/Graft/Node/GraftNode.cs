@@ -76,7 +76,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
         _removals = new NodeRemovals(runtime, seams.Disk);
         _router = seams.Router;
-        var search = new RemovalSearch(runtime, network, _addresses, joins, options.Join.Count > 0, stopping);
+        var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
         _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
             runtime,
@@ -458,6 +458,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification)
             {
                 Router = _router,
+                Backups = _options.HasDatabaseBackup ? null : new BackupService(_runtime, _stopping.Token),
             },
             cancellation
         );

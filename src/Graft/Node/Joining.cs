@@ -314,7 +314,8 @@ internal sealed partial class Joining(
     {
         string progress = "No node has responded yet.";
         GroupInfo? found = null;
-        foreach (NodeAddress address in (NodeAddress[])[.. options.Join, .. _known.Values])
+        NodeAddress[] peers = await new PeerDiscovery(options, network).FindOthersAsync(cancellation);
+        foreach (NodeAddress address in (NodeAddress[])[.. options.Join.Union(peers), .. _known.Values])
         {
             try
             {

@@ -12,6 +12,9 @@ internal sealed class MemberReports
     private readonly NodeNetwork _network;
     private readonly INetwork _transport;
 
+    // The time of the last backup since this node started, or zero.
+    private long _backupTicks;
+
     /// <param name="runtime">The node's groups.</param>
     /// <param name="network">The node's network layer.</param>
     /// <param name="transport">Provides the node's certificate.</param>
@@ -25,6 +28,7 @@ internal sealed class MemberReports
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
         Vitals = vitals ?? DescribeSelfAsync;
+        runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
     /// <summary>Returns this node's health report.</summary>
@@ -124,6 +128,9 @@ internal sealed class MemberReports
             Trouble = _runtime.Names.In(trouble),
             IsHalted = isHalted,
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
+            BackupAt = Volatile.Read(ref _backupTicks) is > 0 and long ticks
+                ? DateTimeOffset.UnixEpoch.AddTicks(ticks)
+                : null,
             CertificateExpires = _transport.CertificateExpires,
             AddressConflict = _network.AddressConflict,
         };

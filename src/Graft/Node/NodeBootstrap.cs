@@ -27,8 +27,8 @@ internal static class NodeBootstrap
         if (options.Join.Count == 0)
         {
             throw new ArgumentException(
-                "The data directory is empty. Set the Found option to bootstrap a new cluster, or set the Join "
-                    + "option to the addresses of an existing cluster.",
+                "The data directory is empty. Set the Found option to bootstrap a new cluster, set the Join "
+                    + "option to the addresses of an existing cluster, or set the Peers option to those of all nodes.",
                 nameof(options)
             );
         }

@@ -47,10 +47,13 @@ internal sealed class NodeMaintenance(
     // be joined now blocks nothing else.
     private async Task WatchAsync(GroupActor[] missing)
     {
+        // Among peers, no node is designated to create groups. Creating one is idempotent, and a node that isn't a
+        // witness joins existing groups automatically.
+        bool creates = options.Found || (options.Peers.Count > 0 && options.JoinAs != MemberKind.Witness);
         Task joining = ContextTasks.WhenAllAsync(
             missing.Select(group =>
                 runtime.RunUntilStopAsync(() =>
-                    options.Found ? requests.CreateLateAsync(group, stopping) : joins.JoinLateAsync(group)
+                    creates ? requests.CreateLateAsync(group, stopping) : joins.JoinLateAsync(group)
                 )
             )
         );
@@ -64,7 +67,7 @@ internal sealed class NodeMaintenance(
         while (true)
         {
             // This includes groups that have started since the last round.
-            if (!await addresses.IsAnnouncedAsync(stopping) && options.Join.Count > 0)
+            if (!await addresses.IsAnnouncedAsync(stopping) && options.HasSeeds)
             {
                 // Peers that dial this node's old address never connect, so their own addresses stay unknown here, and
                 // the local log may not contain them yet.
@@ -115,7 +118,7 @@ internal sealed class NodeMaintenance(
             }
         }
 
-        if (!hasKnownAddress && options.Join.Count > 0)
+        if (!hasKnownAddress && options.HasSeeds)
         {
             await joins.QuerySeedsAsync(GraftNode.DefaultGroup, network.Learn, cancellation);
         }

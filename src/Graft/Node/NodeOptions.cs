@@ -25,7 +25,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets the address at which other nodes reach this one, if different from <see cref="Listen"/>, for
-    /// example in a container or behind a router. Required if the node listens on 0.0.0.0 or [::].
+    /// example in a container or behind a router. Required if the node listens on 0.0.0.0 or [::], unless one of the
+    /// <see cref="Peers"/> is an address of this machine.
     /// </summary>
     public NodeAddress? Advertised { get; set; }
 
@@ -88,6 +89,31 @@ public sealed class NodeOptions
     /// them.
     /// </summary>
     public IList<NodeAddress> Join { get; private set; } = [];
+
+    /// <summary>
+    /// Gets the addresses of all nodes, including this one, so that every node can have the same configuration. If the
+    /// data directory is empty, the node joins the cluster that a peer belongs to. If every peer reports that it has no
+    /// data, exactly one of them bootstraps a cluster. Until then the node waits, without a timeout. Cannot be combined
+    /// with <see cref="Found"/> or <see cref="Join"/>.
+    /// </summary>
+    /// <remarks>To use one DNS name that resolves to all nodes, also set <see cref="BootstrapExpect"/>.</remarks>
+    public IList<NodeAddress> Peers { get; private set; } = [];
+
+    /// <summary>
+    /// Gets or sets the number of nodes that the cluster starts with. If set, a name in <see cref="Peers"/> stands for
+    /// all of its IP addresses, and no cluster is bootstrapped until this many nodes have been found. If zero, each
+    /// peer is one node. Required if there is only one peer.
+    /// </summary>
+    /// <remarks>
+    /// With a number below the actual number of nodes, incomplete DNS responses could result in two clusters.
+    /// </remarks>
+    public int BootstrapExpect { get; set; }
+
+    /// <summary>Whether the node has addresses at which to look for the cluster.</summary>
+    internal bool HasSeeds => Join.Count > 0 || Peers.Count > 0;
+
+    /// <summary>Whether <c>graft backup</c> copies a database over HTTP, instead of the groups' snapshots.</summary>
+    internal bool HasDatabaseBackup { get; set; }
 
     /// <summary>
     /// Gets or sets the role in which the node joins. A voter catches up on all data before starting to vote.
@@ -225,6 +251,7 @@ public sealed class NodeOptions
         var copy = (NodeOptions)MemberwiseClone();
         copy.Groups = [.. Groups];
         copy.Join = [.. Join];
+        copy.Peers = [.. Peers];
         return copy;
     }
 
@@ -243,7 +270,7 @@ public sealed class NodeOptions
             "DataDirectory must be set to the directory for the log and snapshots."
         );
         Require(
-            Advertised is null ? !Listen.IsAny : !Advertised.Value.IsAny,
+            Advertised is null ? !Listen.IsAny || Peers.Count > 0 : !Advertised.Value.IsAny,
             "Advertised must be set to an address at which other nodes can reach this node; "
                 + $"{Advertised ?? Listen} is a wildcard address."
         );
@@ -289,6 +316,26 @@ public sealed class NodeOptions
         Require(
             !Found || Join.Count == 0,
             "Found and Join are mutually exclusive: a node either bootstraps a cluster or joins one."
+        );
+        Require(
+            Peers.Count == 0 || (!Found && Join.Count == 0),
+            "Peers cannot be combined with Found or Join, because the peers decide which node bootstraps the cluster."
+        );
+        Require(
+            Peers.Count == 0 || Listen.Port != 0,
+            $"Listen ({Listen}) must have a fixed port if Peers is set, so that the peers can reach this node."
+        );
+        Require(
+            Peers.All(static peer => peer.Port != 0 && !peer.IsAny),
+            "Peers must contain only addresses that can be connected to, without a wildcard host or port 0."
+        );
+        Require(Peers.Distinct().Count() == Peers.Count, "Peers must not contain an address twice.");
+        Require(BootstrapExpect >= 0, $"BootstrapExpect ({BootstrapExpect}) must not be negative.");
+        Require(BootstrapExpect <= 0 || Peers.Count > 0, "BootstrapExpect requires Peers.");
+        Require(
+            Peers.Count != 1 || BootstrapExpect != 0,
+            "BootstrapExpect must be set to the number of nodes if Peers has only one address, because a DNS name "
+                + "may stand for several nodes."
         );
         if (errors.Count > 0)
         {

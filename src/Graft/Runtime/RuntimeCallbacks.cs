@@ -12,6 +12,9 @@ internal sealed class RuntimeCallbacks
     /// <summary>Called when a group moves to a later epoch.</summary>
     internal Action? EpochAdvanced { get; set; }
 
+    /// <summary>Called when this node has produced a complete backup.</summary>
+    internal Action? BackedUp { get; set; }
+
     /// <summary>Called when the node has failed permanently and must stop communicating.</summary>
     internal Action? Failed { get; set; }
 }

@@ -32,6 +32,32 @@ internal static class ContextTasks
         }
     }
 
+    /// <summary>
+    /// Waits for a task until the wait is canceled. <c>Task.WaitAsync</c> would complete on the thread pool.
+    /// </summary>
+    internal static async Task WaitAsync(Task task, CancellationToken cancellation)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration canceled = cancellation.Register(() => ended.TrySetCanceled(cancellation));
+        _ = ForwardAsync();
+        await ended.Task;
+
+        async Task ForwardAsync()
+        {
+            try
+            {
+                await task;
+                ended.TrySetResult();
+            }
+#pragma warning disable CA1031 // Rethrown to the caller, unless the caller has stopped waiting.
+            catch (Exception exception)
+#pragma warning restore CA1031
+            {
+                ended.TrySetException(exception);
+            }
+        }
+    }
+
     /// <summary>Waits for all tasks and returns their results in order.</summary>
     internal static async Task<T[]> WhenAllAsync<T>(IEnumerable<Task<T>> tasks)
     {

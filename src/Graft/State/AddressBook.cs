@@ -134,4 +134,6 @@ internal sealed class AddressBook
 
         return bytes.IsEmpty && count >= 0;
     }
+
+    internal void Clear() => _addresses.Clear();
 }

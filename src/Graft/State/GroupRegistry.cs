@@ -104,6 +104,24 @@ internal sealed class GroupRegistry
         return true;
     }
 
+    /// <summary>
+    /// Makes the given groups the live ones, with new initial members, and marks all other groups as deleted.
+    /// </summary>
+    internal void Replace(IEnumerable<GroupId> live, Membership members)
+    {
+        foreach (GroupId group in _groups.Keys.ToArray())
+        {
+            _groups[group] = Membership.Empty;
+        }
+
+        foreach (GroupId group in live)
+        {
+            _groups[group] = members;
+        }
+
+        _deleted = _groups.Values.Count(static each => each.Members.IsEmpty);
+    }
+
     /// <summary>Restores a previously recorded group.</summary>
     internal bool TryPut(GroupId group, ReadOnlySpan<byte> members)
     {

@@ -477,7 +477,7 @@ internal sealed class SessionTable
         return session.Answers.TryAdd(key.Number, answer);
     }
 
-    private void Clear()
+    internal void Clear()
     {
         _sessions.Clear();
         _byExpiry.Clear();

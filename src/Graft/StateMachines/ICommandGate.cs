@@ -15,7 +15,14 @@ public interface ICommandGate
 }
 
 /// <summary>
-/// A gate that appends a marker to the commands that it has validated. The state machine tolerates commands without the
-/// marker, so those may safely enter the log unvalidated.
+/// A gate that adds a marker to the commands that it has validated. If the state machine tolerates commands without
+/// the marker, those may safely enter the log unvalidated.
 /// </summary>
-internal interface IMarkingGate : ICommandGate;
+internal interface IMarkingGate : ICommandGate
+{
+    /// <summary>
+    /// Whether a command without the marker must never enter the log. Every node then validates the commands that it
+    /// receives, because a follower may become the leader at any moment.
+    /// </summary>
+    bool RequiresMarker { get; }
+}

@@ -37,7 +37,8 @@ internal sealed class CommandCodec<TCommand>
     /// </summary>
     internal Action<string>? Partial { private get; init; }
 
-    private static ReadOnlySpan<byte> Mark => "\t\n"u8;
+    /// <summary>The suffix of a validated command.</summary>
+    internal static ReadOnlySpan<byte> Mark => "\t\n"u8;
 
     // A discriminator is the first property. A type without derived types ignores the discriminator as an unknown
     // member.

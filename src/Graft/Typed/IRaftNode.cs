@@ -23,7 +23,7 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     CancellationToken Leadership { get; }
 
     /// <summary>Replicates a command and returns the state machine's result.</summary>
-    /// <param name="command">The command, which is serialized as JSON before the method returns.</param>
+    /// <param name="command">The command, which is serialized before the method returns.</param>
     /// <param name="cancellation">Cancels the wait, but not the command, whose outcome is then unknown.</param>
     /// <exception cref="RejectedException">
     /// The command had no effect and never will. An <see cref="OverloadedException"/> indicates when to retry.
@@ -40,6 +40,12 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// a member that cannot be set, or a required member that is null) and had no effect; this is a
     /// <see cref="CommandRefusedException"/>, whose message explains the fix. Or the command was committed, but the
     /// result cannot be read as <typeparamref name="TResult"/>.
+    /// </exception>
+    /// <exception cref="CommandRefusedException">
+    /// An <see cref="IGraftSerializer{T}"/> failed to write or read the command, which had no effect.
+    /// </exception>
+    /// <exception cref="InvalidDataException">
+    /// The command was committed, but an <see cref="IGraftSerializer{T}"/> failed to read the result.
     /// </exception>
     ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default);
 

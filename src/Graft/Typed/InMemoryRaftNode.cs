@@ -9,7 +9,7 @@ namespace Graft;
 /// An in-memory test double for endpoints and services, which runs a state machine without a cluster, disk or network.
 /// </summary>
 /// <remarks>
-/// Commands and results pass through JSON as they do in a cluster, so a command that would not survive the round trip
+/// Commands and results are serialized as they are in a cluster, so a command that would not survive the round trip
 /// is rejected here too. Every command takes effect immediately. The node acts as the leader unless configured
 /// otherwise. Thread-safe.
 /// </remarks>
@@ -21,8 +21,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
 {
     private readonly Lock _gate = new();
     private readonly TMachine _machine;
-    private readonly CommandCodec<TCommand> _commands;
-    private readonly JsonTypeInfo<TResult> _results;
+    private readonly ITypedCodec<TCommand, TResult> _codec;
     private DateTimeOffset _last;
     private ulong _index;
 
@@ -49,8 +48,20 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
         ArgumentNullException.ThrowIfNull(commands);
         ArgumentNullException.ThrowIfNull(results);
         _machine = machine;
-        _commands = new CommandCodec<TCommand>(commands);
-        _results = results;
+        _codec = new JsonCodec<TCommand, TResult>(commands, results);
+    }
+
+    /// <summary>Creates a node for a state machine, with the given serializers.</summary>
+    /// <param name="machine">The state machine.</param>
+    /// <param name="commands">The serializer for commands.</param>
+    /// <param name="results">The serializer for results.</param>
+    public InMemoryRaftNode(TMachine machine, IGraftSerializer<TCommand> commands, IGraftSerializer<TResult> results)
+    {
+        ArgumentNullException.ThrowIfNull(machine);
+        ArgumentNullException.ThrowIfNull(commands);
+        ArgumentNullException.ThrowIfNull(results);
+        _machine = machine;
+        _codec = new SerializerCodec<TCommand, TResult>(commands, results);
     }
 
     /// <summary>
@@ -75,16 +86,16 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     public ValueTask<WriteResult<TResult>> WriteAsync(TCommand command, CancellationToken cancellation = default)
     {
         cancellation.ThrowIfCancellationRequested();
-        byte[] bytes = _commands.Write(command);
+        byte[] bytes = _codec.WriteCommand(command);
         ThrowFailure();
         lock (_gate)
         {
-            Invariant.Check(_commands.TryReadCommitted(bytes, out TCommand? read), bytes.Length, _index);
+            Invariant.Check(_codec.TryReadCommitted(bytes, out TCommand? read), bytes.Length, _index);
             DateTimeOffset now = Time.GetUtcNow();
             _last = now > _last ? now : _last;
             var at = new AppliedAt(new LogIndex(++_index), _last, Seed: _index);
-            byte[] result = JsonSerializer.SerializeToUtf8Bytes(_machine.Apply(read, at), _results);
-            return new(new WriteResult<TResult>(at.Index, JsonSerializer.Deserialize(result, _results)!));
+            byte[] result = _codec.WriteResult(_machine.Apply(read, at));
+            return new(new WriteResult<TResult>(at.Index, _codec.ReadResult(new WriteResult(at.Index, result))));
         }
     }
 

@@ -18,8 +18,7 @@ internal static class RemoteQueryJson
     private static readonly ConditionalWeakTable<IRemoteQueries, JsonSerializerOptions> Generated = [];
 
     /// <summary>Records the context of a state machine, unless reflection is available.</summary>
-    /// <returns>The same state machine.</returns>
-    internal static IRemoteQueries? Register(IRemoteQueries? machine, JsonTypeInfo commands)
+    internal static void Register(IRemoteQueries? machine, JsonTypeInfo commands)
     {
         if (
             machine is not null
@@ -33,8 +32,6 @@ internal static class RemoteQueryJson
                 new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver }
             );
         }
-
-        return machine;
     }
 
     /// <summary>Returns the contract of a query type or a result type.</summary>

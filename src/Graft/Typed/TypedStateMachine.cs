@@ -1,29 +1,36 @@
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Graft.Consensus;
 
 namespace Graft;
 
-/// <summary>
-/// Adapts a typed state machine to the byte-based interface. Commands and results are serialized as JSON.
-/// </summary>
+/// <summary>Adapts a typed state machine to the byte-based interface.</summary>
 internal sealed class TypedStateMachine<TCommand, TResult>(
     IStateMachine<TCommand, TResult> machine,
-    JsonTypeInfo<TCommand> commands,
-    JsonTypeInfo<TResult> results,
+    ITypedCodec<TCommand, TResult> codec,
     Action<string>? warn = null
 ) : IStateMachine, IDigest, IMarkingGate
 {
     private const int LostNamesMax = 5;
 
-    private readonly CommandCodec<TCommand> _codec = new(commands) { Partial = warn };
-    private readonly IRemoteQueries? _queries = RemoteQueryJson.Register(machine as IRemoteQueries, commands);
+    private readonly IRemoteQueries? _queries = machine as IRemoteQueries;
+
+    /// <summary>Creates an adapter that serializes commands and results as JSON.</summary>
+    internal TypedStateMachine(
+        IStateMachine<TCommand, TResult> machine,
+        JsonTypeInfo<TCommand> commands,
+        JsonTypeInfo<TResult> results,
+        Action<string>? warn = null
+    )
+        : this(machine, new JsonCodec<TCommand, TResult>(commands, results, warn), warn) =>
+        RemoteQueryJson.Register(_queries, commands);
 
     internal IStateMachine<TCommand, TResult> Machine => machine;
 
     public override string ToString() => machine.ToString() ?? typeof(TCommand).Name;
 
-    public ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) => _codec.Admit(command);
+    public ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) => codec.Admit(command);
+
+    bool IMarkingGate.RequiresMarker => codec.RequiresMarker;
 
     public ValueTask ApplyAsync(CommandBatch batch)
     {
@@ -33,8 +40,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
             {
                 batch.Answer(
                     i,
-                    _codec.TryReadCommitted(batch[i].Span, out TCommand? command)
-                        ? JsonSerializer.SerializeToUtf8Bytes(machine.Apply(command, batch.At(i)), results)
+                    codec.TryReadCommitted(batch[i].Span, out TCommand? command)
+                        ? codec.WriteResult(machine.Apply(command, batch.At(i)))
                         : TypedAnswer.NotUnderstood
                 );
             }

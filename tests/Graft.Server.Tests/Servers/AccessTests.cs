@@ -160,6 +160,8 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.ListGroups, ".....a")]
     [InlineData(CallMethod.Tell, ".....a")]
     [InlineData(CallMethod.CheckSwitch, ".....a")]
+    [InlineData(CallMethod.ProbeBackup, "nrwbta")]
+    [InlineData(CallMethod.Backup, ".....a")]
     [InlineData(CallMethod.Wait, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]

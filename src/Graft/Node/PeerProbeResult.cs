@@ -1,7 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>The result of probing an address while waiting for a cluster.</summary>
 /// <param name="Address">The probed address.</param>

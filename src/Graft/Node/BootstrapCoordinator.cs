@@ -1,9 +1,8 @@
-using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>Runs on a node without data until it finds a cluster to join or is instructed to bootstrap one.</summary>
 /// <remarks>
@@ -11,11 +10,11 @@ namespace Graft.Server;
 /// configured node has reported having no data either. The decision never depends on timing or on the order in which
 /// nodes start (docs/internals/founding.md).
 /// </remarks>
-/// <param name="network">The transport, which is already listening.</param>
-/// <param name="guard">Authenticates callers and provides this node's credential.</param>
+/// <param name="network">The transport.</param>
+/// <param name="guard">Authenticates callers and provides this node's credential. Null without authentication.</param>
 /// <param name="time">The clock for the polling delays.</param>
 /// <param name="log">Receives a log message whenever the reason for waiting changes.</param>
-internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, TimeProvider time, Action<string> log)
+internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, TimeProvider time, Action<string> log)
     : IEndpointHost
 {
     // The limit on remembered members that contacted this node. A few are enough, since more would lead to the same
@@ -42,6 +41,15 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     /// <summary>This node's advertised address.</summary>
     internal required NodeAddress Address { get; init; }
 
+    /// <summary>The address to listen on, if different from <see cref="Address"/>.</summary>
+    internal NodeAddress? Listen { private get; init; }
+
+    /// <summary>
+    /// The peer list of a node whose peers all want to bootstrap. Such a node bootstraps only if it is one of the
+    /// peers, and enough of them are waiting. Null if an operator chooses the bootstrapping node.
+    /// </summary>
+    internal PeerDiscovery? Peers { private get; init; }
+
     /// <summary>
     /// The nodes that may belong to a cluster. May be empty, because members that contact this node are probed too.
     /// </summary>
@@ -58,7 +66,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
 
     ClusterId IHelloPolicy.Cluster => default;
 
-    Credential? IHelloPolicy.Credential => guard.Credential;
+    Credential? IHelloPolicy.Credential => guard?.Credential;
 
     ILogins? IHelloPolicy.Logins => guard;
 
@@ -80,7 +88,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         {
             Node = WaitingCall.Expected,
             Incarnation = new Incarnation(1),
-            Listen = Address,
+            Listen = Listen ?? Address,
             Advertised = Address,
         };
         await using var endpoint = new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
@@ -105,17 +113,18 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     // announcement, and the other withdraws.
     private async Task<(NodeAddress? Join, bool IsDecided)?> ProbeAllAsync(CancellationToken cancellation)
     {
+        (NodeAddress[] peers, string unresolved) = Peers is null ? ([], "") : await Peers.ResolveAsync(cancellation);
         NodeAddress[] addresses;
         int configuredCount;
         bool wasBootstrapping;
         lock (_gate)
         {
-            addresses = [.. _configured.Union(_discovered)];
-            configuredCount = _configured.Count;
+            addresses = [.. _configured.Union(peers).Union(_discovered)];
+            configuredCount = _configured.Union(peers).Count();
             wasBootstrapping = _isBootstrapping;
         }
 
-        PeerProbeResult[] found = await Task.WhenAll(
+        PeerProbeResult[] found = await ContextTasks.WhenAllAsync(
             addresses.Select((address, at) => ProbeAsync(address, isHeard: at >= configuredCount, cancellation))
         );
 
@@ -142,7 +151,11 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
                 .Where(each => each.IsFounding && each.Life != InstanceId),
         ];
         bool hasAll = Array.TrueForAll(found, static each => each.Waiting is not null);
-        if (wasBootstrapping && hasAll && rivals.Length == 0 && HasProbedAll(addresses))
+        string shortage =
+            unresolved.Length > 0 ? unresolved
+            : hasAll ? DescribeShortage(found[..configuredCount])
+            : "";
+        if (wasBootstrapping && hasAll && shortage.Length == 0 && rivals.Length == 0 && HasProbedAll(addresses))
         {
             HashSet<ulong> waiting = [InstanceId, .. found.Select(static each => each.Waiting!.Value.Life)];
             MixedClusterSize = Array.Exists(found, static each => each.IsOlder) ? waiting.Count : 0;
@@ -154,8 +167,26 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
             _isBootstrapping = _shouldBootstrap && !Array.Exists(rivals, IsBefore);
         }
 
-        ReportReason(found, rivals, warning);
+        ReportReason(found, rivals, $"{warning} {shortage}".Trim());
         return null;
+    }
+
+    // The announcements exclude a second bootstrap only among nodes that probe each other. A DNS name may list only
+    // some of the nodes, and no node probes one that the list omits. Count advertised addresses, because a node may
+    // respond at several IP addresses.
+    private string DescribeShortage(PeerProbeResult[] waiting)
+    {
+        if (Peers is null)
+        {
+            return "";
+        }
+
+        WaitingReply[] replies = [.. waiting.Select(static each => each.Waiting!.Value)];
+        int count = replies.Select(static each => each.Address).Distinct(StringComparer.Ordinal).Count();
+        return !Array.Exists(replies, each => each.Life == InstanceId)
+                ? $"This node ({Address}) is not one of the Peers, so it waits for them to bootstrap the cluster."
+            : count < Peers.Expected ? $"Found {count} of the {Peers.Expected} nodes that bootstrapping requires."
+            : "";
     }
 
     // Returns why this node must not yet join a member that contacted it, or an empty string. A member that knows the
@@ -163,10 +194,13 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     // node at this address. Any configured node may belong to the right cluster, so each must first report having no
     // data.
     private string ReasonNotToJoin(PeerProbeResult[] named, PeerProbeResult caller) =>
-        guard.Credential is not null || Array.TrueForAll(named, static each => each.Waiting is not null)
+        guard?.Credential is not null || Array.TrueForAll(named, static each => each.Waiting is not null)
             ? ""
             : $"{caller.Address} of cluster {caller.Cluster} expects a node at this address. "
-                + $"To join that cluster, start this node with -c {caller.Address}.";
+                + $"To join that cluster, {DescribeJoin(caller.Address)}.";
+
+    private string DescribeJoin(NodeAddress member) =>
+        Peers is null ? $"start this node with -c {member}" : $"add {member} to Peers";
 
     private bool IsBefore(WaitingReply rival) =>
         string.CompareOrdinal(rival.Address, Address.ToString()) is var order
@@ -186,7 +220,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
     {
         // Any peer can claim an address in a handshake. Binding the proof to that address makes it useless to a peer
         // there that doesn't know the secret.
-        var caller = new CallConnectionOptions { Credential = guard.Credential, BindsProofToAddress = isHeard };
+        var caller = new CallConnectionOptions { Credential = guard?.Credential, BindsProofToAddress = isHeard };
         try
         {
             await using CallConnection connection = await CallConnection.OpenAsync(
@@ -275,7 +309,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
             // fails.
             string advice =
                 caller.BindsProofToAddress && refused.Refusal.Code == RefusalCode.Unauthorized
-                    ? $" If that node is a member of the cluster to join, start this node with -c {address}."
+                    ? $" If that node is a member of the cluster to join, {DescribeJoin(address)}."
                     : "";
             return new PeerProbeResult(address)
             {
@@ -299,6 +333,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         string reason =
             troubles.Length > 0 ? string.Join(' ', troubles)
             : rivals.Length > 0 ? $"{rivals[0].Address} is bootstrapping a cluster."
+            : Peers is not null ? "No peer belongs to a cluster yet."
             : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
                 + string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText));
         lock (_gate)
@@ -343,7 +378,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard guard, T
         // Accept only callers that expect a waiting node. Nodes of earlier releases would mistake an accepted handshake
         // for a member's.
         return hello is { Kind: ConnectionKind.Call, Expected: { } expected } && expected == WaitingCall.Expected
-            ? guard.Judge(hello)
+            ? guard?.Judge(hello)
             : new HelloRefusal(RefusalCode.NotReady, 0, 0, WaitingCall.Refusal);
     }
 

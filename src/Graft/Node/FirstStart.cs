@@ -2,7 +2,7 @@ using System.Text;
 using Graft.Network;
 using Graft.Storage;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>
 /// Decides whether a node without data bootstraps or joins a cluster, and stores the decision in the data directory

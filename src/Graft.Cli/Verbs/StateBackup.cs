@@ -1,0 +1,248 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary><c>graft backup</c> for a cluster that replicates an application's own state machines.</summary>
+internal static class StateBackup
+{
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
+    // A node takes a group's snapshot, at the state machine's speed, before sending the group's first byte.
+    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromHours(1);
+
+    /// <summary>Whether the first node that responds serves such backups.</summary>
+    /// <returns>False after any error too, which the database backup then diagnoses and reports.</returns>
+    internal static async Task<bool> IsSupportedAsync(Invocation run, CancellationToken cancellation)
+    {
+        foreach (NodeAddress node in run.Seeds.Addresses)
+        {
+            try
+            {
+                await using CallConnection connection = await OpenAsync(run, node, cluster: default, cancellation);
+                CallReply reply = await connection.CallAsync(
+                    CallMethod.ProbeBackup,
+                    GraftNode.DefaultGroup,
+                    default,
+                    ProbeTimeout,
+                    cancellation
+                );
+                return reply.Status == ReplyStatus.Done;
+            }
+            catch (Exception failed) when (failed is IOException or OperationCanceledException)
+            {
+                // Try the next node.
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
+    internal static async Task<int> RunAsync(
+        Invocation run,
+        Connection connection,
+        string path,
+        bool replaces,
+        bool isStale,
+        CancellationToken cancellation
+    )
+    {
+        Backup.ThrowIfExists(path, replaces);
+        IReadOnlyList<NodeAddress> nodes = await Backup.NodesAsync(run, connection, cancellation);
+        string partial = NewFile.PartialOf(path);
+        try
+        {
+            NodeAddress node;
+            await using (FileStream file = NewFile.CreatePrivate(partial))
+            {
+                node = await DownloadAsync(run, nodes, connection.Client.Cluster, file, isStale, cancellation);
+                RandomAccess.FlushToDisk(file.SafeFileHandle);
+            }
+
+            BackupInfo backup;
+            byte[] hash;
+            await using (FileStream file = File.OpenRead(partial))
+            {
+                backup = GraftBackup.Verify(file);
+                file.Position = 0;
+                hash = await SHA256.HashDataAsync(file, cancellation);
+            }
+
+            File.Move(partial, path, replaces);
+            await run.Terminal.Out.WriteAsync(Render(run, path, node, backup, Convert.ToHexStringLower(hash)));
+            return 0;
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"can't write '{path}'")
+                {
+                    Facts = [failed.Message.Replace(partial, path, StringComparison.Ordinal).TrimEnd('.')],
+                }
+            );
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted; nothing was written"));
+        }
+        finally
+        {
+            if (File.Exists(partial))
+            {
+                File.Delete(partial);
+            }
+        }
+    }
+
+    /// <summary>Returns a one-line description of a backup.</summary>
+    internal static string Summarize(BackupInfo backup) =>
+        $"{Words.Count(backup.Groups.Count, "group")} of cluster {backup.Cluster}, {Words.Bytes(backup.Bytes)}";
+
+    /// <summary>Writes the JSON fields that describe a backup.</summary>
+    internal static void Write(Utf8JsonWriter json, string path, BackupInfo backup)
+    {
+        json.WriteString("file", path);
+        json.WriteNumber("bytes", backup.Bytes);
+        json.WriteString("cluster", backup.Cluster.ToString());
+        json.WriteString("createdAt", backup.CreatedAt);
+        json.WriteStartArray("groups");
+        foreach ((GroupId group, LogIndex index) in backup.Groups)
+        {
+            json.WriteStartObject();
+            json.WriteString("group", group.ToString());
+            json.WriteNumber("index", index.Value);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static string Render(Invocation run, string path, NodeAddress node, BackupInfo backup, string hash) =>
+        run.IsJson ? JsonText.OfKind("StateBackup", json =>
+            {
+                Write(json, path, backup);
+                json.WriteString("sha256", hash);
+                json.WriteString("node", node.ToString());
+            })
+        : run.IsQuiet ? ""
+        : $"{path}  {Summarize(backup)}\ncopied from {node}\nverified, no errors found; sha256:\n{hash}\n";
+
+    // A node may be down, be a witness, have halted or lack a group, so try one after another.
+    private static async Task<NodeAddress> DownloadAsync(
+        Invocation run,
+        IReadOnlyList<NodeAddress> nodes,
+        ClusterId cluster,
+        FileStream file,
+        bool isStale,
+        CancellationToken cancellation
+    )
+    {
+        List<Failure> failures = [];
+        foreach (NodeAddress node in nodes)
+        {
+            try
+            {
+                file.SetLength(0);
+                await DownloadFromAsync(run, node, cluster, file, isStale, cancellation);
+                return node;
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Auth)
+            {
+                failures.Add(failed.Failure);
+            }
+        }
+
+        Failure first = failures.Find(static each => each.Code != FailureCode.Unreachable) ?? failures[0];
+        throw new FailureException(first with { Facts = [.. failures.SelectMany(static each => each.Facts)] });
+    }
+
+    private static async Task DownloadFromAsync(
+        Invocation run,
+        NodeAddress node,
+        ClusterId cluster,
+        FileStream file,
+        bool isStale,
+        CancellationToken cancellation
+    )
+    {
+        await using CallConnection connection = await CallAsync(node, () =>
+            OpenAsync(run, node, cluster, cancellation)
+        );
+        using var bar = TransferBar.OfBytes(run, "receiving", total: null);
+        for (byte[] request = BackupService.EncodeStart(isStale, run.Timeout); ; request = [])
+        {
+            CallReply reply = await CallAsync(node, () =>
+                connection.CallAsync(CallMethod.Backup, GraftNode.DefaultGroup, request, ChunkTimeout, cancellation)
+            );
+            if (reply.Status != ReplyStatus.Done)
+            {
+                throw new FailureException(FailureOf(node, reply));
+            }
+
+            if (reply.Body.IsEmpty)
+            {
+                return;
+            }
+
+            await file.WriteAsync(reply.Body, cancellation);
+            bar.Report(file.Position);
+        }
+    }
+
+    // Separates network errors from those of the local file, which are IOExceptions too.
+    private static async Task<T> CallAsync<T>(NodeAddress node, Func<ValueTask<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (Exception failed) when (failed is IOException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Unreachable, "can't download the backup")
+                {
+                    Facts = [$"{node}: {failed.Message.TrimEnd('.')}"],
+                    IsRetryable = true,
+                }
+            );
+        }
+    }
+
+    private static Failure FailureOf(NodeAddress node, CallReply reply)
+    {
+        bool isRead = FailureReply.TryRead(reply.Body.Span, out FailureReply refusal);
+        Failure failure = (isRead ? refusal.Reason : RejectReason.None) switch
+        {
+            RejectReason.Unauthorized => new Failure(FailureCode.Auth, "access denied")
+            {
+                Hints = ["graft help security"],
+            },
+            RejectReason.NoLeader or RejectReason.NoQuorum or RejectReason.NotLeader or RejectReason.TimedOut =>
+                new Failure(FailureCode.NoQuorum, "no quorum confirmed that a node's state is current")
+                {
+                    IsRetryable = true,
+                    Hints = ["add --stale-ok to back up a state that may lack recent writes"],
+                },
+            _ => new Failure(FailureCode.Error, "no node could create a backup"),
+        };
+        string text = isRead ? refusal.Text.TrimEnd('.') : $"the request failed with status {reply.Status:x}";
+        return failure with { Facts = [$"{node}: {text}"] };
+    }
+
+    private static ValueTask<CallConnection> OpenAsync(
+        Invocation run,
+        NodeAddress node,
+        ClusterId cluster,
+        CancellationToken cancellation
+    ) =>
+        CallConnection.OpenAsync(
+            new CallConnectionOptions { Cluster = cluster, Credential = run.Credential },
+            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
+            node,
+            run.Terminal.Time,
+            cancellation
+        );
+}

@@ -1,0 +1,119 @@
+using System.Globalization;
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft.Cli;
+
+/// <summary><c>graft restore</c> for a backup of an application's own state machines.</summary>
+internal static class StateRestore
+{
+    /// <summary>Whether a path is a file that starts like such a backup.</summary>
+    internal static bool IsBackup(string path)
+    {
+        try
+        {
+            // A pipe has no length, and reading from one would consume its first bytes.
+            Span<byte> magic = stackalloc byte[BackupFormat.Magic.Length];
+            if (
+                !File.Exists(path)
+                || new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length
+                    < magic.Length
+            )
+            {
+                return false;
+            }
+
+            using FileStream file = File.OpenRead(path);
+            file.ReadExactly(magic);
+            return magic.SequenceEqual(BackupFormat.Magic);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            // The database restore reports the error.
+            return false;
+        }
+    }
+
+    /// <param name="run">The current invocation.</param>
+    /// <param name="path">The backup.</param>
+    /// <param name="directory">The data directory, which only a dry run may omit.</param>
+    /// <param name="isDryRun">Whether to only verify the backup and the directory.</param>
+    internal static async Task<int> RunAsync(Invocation run, string path, string? directory, bool isDryRun)
+    {
+        if (directory is "" || (directory is null && !isDryRun))
+        {
+            throw Failure.Usage(
+                $"'{path}' is a backup of a state machine, which can only be restored into the empty data directory "
+                    + "of a new cluster",
+                $"graft restore {ShellWord.Of(path)} --to DIRECTORY"
+            );
+        }
+
+        try
+        {
+            if (directory is not null && (File.Exists(directory) || !BackupRestorer.IsEmpty(new FileDisk(directory))))
+            {
+                throw Refused($"'{directory}' is not an empty directory", "specify an empty or new data directory");
+            }
+
+            await using FileStream file = File.OpenRead(path);
+            BackupInfo backup = Verify(file, path);
+            ClusterId? cluster = isDryRun ? null : GraftBackup.RestoreVerified(file, backup, directory!);
+            await run.Terminal.Out.WriteAsync(Render(run, path, backup, directory, cluster));
+            return 0;
+        }
+        catch (Exception failed)
+            when (failed
+                    is IOException
+                        or UnauthorizedAccessException
+                        or InvalidDataException
+                        or DiskException
+                        or SnapshotException
+                        or StorageFailedException
+                        or StorageRefusedException
+            )
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"can't restore '{path}'")
+                {
+                    Facts = [failed.Message.TrimEnd('.'), "delete the contents of the data directory before you retry"],
+                }
+            );
+        }
+    }
+
+    private static BackupInfo Verify(FileStream file, string path)
+    {
+        try
+        {
+            return GraftBackup.Verify(file);
+        }
+        catch (InvalidDataException invalid)
+        {
+            throw Refused($"'{path}' is not a valid backup", invalid.Message.TrimEnd('.'));
+        }
+    }
+
+    private static FailureException Refused(string message, string fact) =>
+        new(new Failure(FailureCode.Refused, message) { Facts = [fact], Outcome = Outcome.NotApplied });
+
+    private static string Render(Invocation run, string path, BackupInfo backup, string? directory, ClusterId? cluster)
+    {
+        if (run.IsJson)
+        {
+            return JsonText.OfKind(cluster is null ? "StateRestorePlan" : "StateRestored", json =>
+            {
+                StateBackup.Write(json, path, backup);
+                json.WriteString("directory", directory);
+                json.WriteString("newCluster", cluster?.ToString());
+            });
+        }
+
+        string created = backup.CreatedAt.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+        string source = $"{path}  {StateBackup.Summarize(backup)}, from {created} UTC\n";
+        return cluster is null ? $"{source}verified, no errors found; nothing was changed\n"
+            : run.IsQuiet ? ""
+            : $"{source}restored into {directory} as the only member of the new cluster {cluster}\n"
+                + "start one node with this directory, and the others with empty directories\n";
+    }
+}

@@ -1,0 +1,96 @@
+using System.Security.Cryptography;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Reads a backup from start to end, and verifies its structure and checksum.</summary>
+internal static class BackupReader
+{
+    /// <param name="backup">The backup.</param>
+    /// <param name="onGroup">
+    /// Receives each group's last entry and snapshot content, before the checksum is verified. May be null.
+    /// </param>
+    /// <exception cref="InvalidDataException">The stream is not an intact backup in a known format.</exception>
+    internal static BackupInfo Read(Stream backup, Action<GroupId, EntryId, Stream>? onGroup)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        Span<byte> header = stackalloc byte[BackupFormat.HeaderBytes];
+        int read = backup.ReadAtLeast(header, header.Length, throwOnEndOfStream: false);
+        if (!header[..read].StartsWith(BackupFormat.Magic))
+        {
+            throw new InvalidDataException("The data is not a Graft backup.");
+        }
+
+        if (read < header.Length)
+        {
+            throw Truncated();
+        }
+
+        hash.AppendData(header);
+        (uint version, int count, ClusterId cluster, long created) = BackupFormat.DecodeHeader(header);
+        if (version != BackupFormat.Version)
+        {
+            throw new InvalidDataException(
+                $"The backup has format version {version}, but this version of Graft supports only version "
+                    + $"{BackupFormat.Version}. Either a newer version created the backup, or the backup is corrupt."
+            );
+        }
+
+        SortedDictionary<GroupId, LogIndex> groups = [];
+        long bytes = BackupFormat.HeaderBytes + SHA256.HashSizeInBytes;
+        Span<byte> groupHeader = stackalloc byte[BackupFormat.GroupHeaderBytes];
+        for (int i = 0; i < count; i++)
+        {
+            Fill(backup, groupHeader);
+            hash.AppendData(groupHeader);
+            (GroupId group, EntryId last, long length) = BackupFormat.DecodeGroupHeader(groupHeader);
+            if (length <= 0 || !groups.TryAdd(group, last.Index))
+            {
+                throw Corrupt("a group's header is invalid");
+            }
+
+            using var content = new Content(backup, hash, length);
+            onGroup?.Invoke(group, last, content);
+            content.CopyTo(Stream.Null);
+            bytes += groupHeader.Length + length;
+        }
+
+        Span<byte> checksum = stackalloc byte[SHA256.HashSizeInBytes];
+        Fill(backup, checksum);
+        return !checksum.SequenceEqual(hash.GetHashAndReset()) ? throw Corrupt("the checksum doesn't match")
+            : backup.ReadByte() >= 0 ? throw Corrupt("there is data after the checksum")
+            : !groups.ContainsKey(GroupRegistry.First) ? throw Corrupt("the default group is missing")
+            : new BackupInfo(cluster, DateTimeOffset.UnixEpoch.AddTicks(created), groups, bytes);
+    }
+
+    private static void Fill(Stream backup, Span<byte> buffer)
+    {
+        if (backup.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false) < buffer.Length)
+        {
+            throw Truncated();
+        }
+    }
+
+    private static InvalidDataException Truncated() => new("The backup is truncated or corrupt: it ends unexpectedly.");
+
+    private static InvalidDataException Corrupt(string reason) => new($"The backup is corrupt: {reason}.");
+
+    private sealed class Content(Stream backup, IncrementalHash hash, long length) : PlainStream
+    {
+        private long _position;
+
+        public override bool CanRead => true;
+
+        public override long Length => length;
+
+        public override int Read(Span<byte> buffer)
+        {
+            buffer = buffer[..(int)Math.Min(buffer.Length, length - _position)];
+            Fill(backup, buffer);
+            hash.AppendData(buffer);
+            _position += buffer.Length;
+            return buffer.Length;
+        }
+    }
+}

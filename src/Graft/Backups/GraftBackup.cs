@@ -1,0 +1,63 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Graft.Consensus;
+using Graft.Storage;
+
+namespace Graft;
+
+/// <summary>
+/// Verifies and restores the backups that <c>GraftNode.BackupAsync</c> and <c>graft backup</c> create of an
+/// application's state machines. Neither operation needs a running node or a state machine.
+/// </summary>
+public static class GraftBackup
+{
+    /// <summary>Reads a backup to its end, and verifies the checksum.</summary>
+    /// <param name="backup">The backup. The stream is not closed.</param>
+    /// <returns>A description of the backup.</returns>
+    /// <exception cref="InvalidDataException">
+    /// The stream is not a backup, is truncated or corrupt, or has the format of a newer version.
+    /// </exception>
+    public static BackupInfo Verify(Stream backup)
+    {
+        ArgumentNullException.ThrowIfNull(backup);
+        return BackupReader.Read(backup, onGroup: null);
+    }
+
+    /// <summary>
+    /// Restores a backup into an empty data directory. A node that is started with this directory is the only member of
+    /// a new cluster, which other nodes with empty directories then join.
+    /// </summary>
+    /// <remarks>
+    /// Restore into one directory only, because each call creates a separate cluster. The backup is verified before
+    /// anything is written. If writing fails or is interrupted, no node starts with the directory; delete the
+    /// directory's contents and retry. The storage of an <see cref="IDiskStateMachine"/> must be empty too.
+    /// </remarks>
+    /// <param name="backupFile">The path of the backup.</param>
+    /// <param name="dataDirectory">The node's data directory, which is created if necessary.</param>
+    /// <returns>The ID of the new cluster.</returns>
+    /// <exception cref="InvalidDataException">
+    /// The file is not a backup, is truncated or corrupt, or has the format of a newer version.
+    /// </exception>
+    /// <exception cref="IOException">
+    /// The file cannot be read, the directory is not empty, or the disk is full.
+    /// </exception>
+    /// <exception cref="DiskException">The directory cannot be read or written.</exception>
+    /// <exception cref="UnauthorizedAccessException">Reading the file is not permitted.</exception>
+    /// <exception cref="SnapshotException">There is not enough disk space.</exception>
+    /// <exception cref="StorageFailedException">The disk failed.</exception>
+    public static ClusterId Restore(string backupFile, string dataDirectory)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(backupFile);
+        ArgumentException.ThrowIfNullOrEmpty(dataDirectory);
+        using FileStream backup = File.OpenRead(backupFile);
+        return RestoreVerified(backup, Verify(backup), dataDirectory);
+    }
+
+    /// <summary>Restores a backup that <see cref="Verify"/> has accepted.</summary>
+    internal static ClusterId RestoreVerified(FileStream backup, BackupInfo verified, string dataDirectory)
+    {
+        backup.Position = 0;
+        ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        return BackupRestorer.Restore(backup, verified, new FileDisk(dataDirectory), seed);
+    }
+}

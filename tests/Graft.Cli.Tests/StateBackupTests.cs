@@ -1,0 +1,170 @@
+using Graft.Network;
+using Graft.Server;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests <c>graft backup</c> and <c>graft restore</c> with an application's own state machine.</summary>
+public sealed class StateBackupTests : IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    private string BackupFile => PathOf("app.backup");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public async Task An_embedded_node_with_a_secret_is_backed_up_and_restored()
+    {
+        string secret = PathOf("secret");
+        await File.WriteAllTextAsync(secret, Credential.NewToken().Text, Cancellation);
+        NodeOptions options = OptionsOf("old");
+        options.SecretFile = secret;
+        var state = new Blob { Bytes = [.. Enumerable.Range(0, 2_500_000).Select(static i => (byte)(i % 251))] };
+        await using (GraftNode node = await GraftNode.StartAsync(options, () => state, Cancellation))
+        {
+            string[] backup = ["backup", BackupFile, "-c", $"{node.Address}"];
+            await new TestTerminal().ExpectAsync(4, backup);
+            await new TestTerminal().ExpectAsync(2, [.. backup, "--secret-file", secret, "--database", "x"]);
+            TestTerminal done = await new TestTerminal().ExpectAsync(0, [.. backup, "--secret-file", secret]);
+            await new TestTerminal().ExpectAsync(6, [.. backup, "--secret-file", secret]);
+            Assert.Contains($"1 group of cluster {node.Cluster}", done.Out, StringComparison.Ordinal);
+        }
+
+        TestTerminal online = await new TestTerminal().ExpectAsync(2, "restore", BackupFile, "--yes");
+        await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("old"));
+        await new TestTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--dry-run");
+        Assert.False(Directory.Exists(PathOf("new")));
+        TestTerminal json = await new TestTerminal().ExpectAsync(
+            0,
+            "restore",
+            BackupFile,
+            "--to",
+            PathOf("new"),
+            "--json"
+        );
+        var restored = new Blob();
+        await using GraftNode again = await GraftNode.StartAsync(OptionsOf("new"), () => restored, Cancellation);
+        await again.Group().WaitAsync(cancellation: Cancellation);
+
+        Assert.Contains("--to DIRECTORY", online.Talk, StringComparison.Ordinal);
+        Assert.Contains($"\"newCluster\":\"{again.Cluster}\"", json.Out, StringComparison.Ordinal);
+        Assert.True(state.Bytes.AsSpan().SequenceEqual(restored.Bytes));
+    }
+
+    [Fact]
+    public async Task A_failed_backup_reports_the_state_machines_error_and_leaves_no_file()
+    {
+        await using GraftNode node = await GraftNode.StartAsync(
+            OptionsOf("node"),
+            static () => new Blob { Bytes = null },
+            Cancellation
+        );
+
+        TestTerminal failed = await new TestTerminal().ExpectAsync(1, "backup", BackupFile, "-c", $"{node.Address}");
+
+        Assert.Contains("This state has no snapshots", failed.Talk, StringComparison.Ordinal);
+        Assert.Empty(_directory.GetFiles());
+    }
+
+    [Fact]
+    public async Task A_corrupt_backup_is_not_restored()
+    {
+        await File.WriteAllTextAsync(BackupFile, "GRAFTBAK and no more", Cancellation);
+
+        TestTerminal failed = await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
+
+        Assert.Contains("truncated", failed.Talk, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(PathOf("new")));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_server_with_another_state_machine_is_backed_up_and_records_the_backup()
+    {
+        ServerOptions options = ServerOptionsOf("node");
+        options.StateMachine = static () => new Blob();
+        await using GraftServer server = await GraftServer.StartAsync(options, Cancellation);
+
+        await new TestTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{server.Address}");
+
+        Assert.True(StateRestore.IsBackup(BackupFile));
+        Assert.True(File.Exists(Path.Join(options.DataDirectory, "last-backup")));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task The_sqlite_state_machine_is_restored_from_a_backup_of_its_node()
+    {
+        await using (GraftServer server = await GraftServer.StartAsync(ServerOptionsOf("old"), Cancellation))
+        {
+            await new TestTerminal().ExpectAsync(
+                0,
+                "sql",
+                "CREATE TABLE t(a); INSERT INTO t VALUES (40)",
+                "-c",
+                $"{server.Address}"
+            );
+            await using FileStream file = File.Create(BackupFile);
+            await server.Node.BackupAsync(file, cancellation: Cancellation);
+        }
+
+        GraftBackup.Restore(BackupFile, PathOf("new"));
+        await using GraftServer restored = await GraftServer.StartAsync(ServerOptionsOf("new"), Cancellation);
+        await new TestTerminal().ExpectAsync(0, "sql", "INSERT INTO t VALUES (4671)", "-c", $"{restored.Address}");
+        TestTerminal sum = await new TestTerminal().ExpectAsync(
+            0,
+            "sql",
+            "SELECT sum(a) FROM t",
+            "-c",
+            $"{restored.Address}"
+        );
+
+        Assert.Contains("4711", sum.Out, StringComparison.Ordinal);
+    }
+
+    private string PathOf(string name) => Path.Join(_directory.FullName, name);
+
+    private NodeOptions OptionsOf(string name) =>
+        new()
+        {
+            DataDirectory = PathOf(name),
+            Found = true,
+            SegmentBytes = 1 << 20,
+            CommandBytesMax = 1 << 10,
+        };
+
+    private ServerOptions ServerOptionsOf(string name) =>
+        new()
+        {
+            DataDirectory = PathOf(name),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = true,
+        };
+
+    private sealed class Blob : IStateMachine, IStateImage
+    {
+        internal byte[]? Bytes { get; set; } = [];
+
+        public ValueTask ApplyAsync(CommandBatch batch) => default;
+
+        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+            default;
+
+        public ValueTask<IStateImage> CaptureAsync() =>
+            Bytes is null ? throw new NotSupportedException("This state has no snapshots.") : new(this);
+
+        public async ValueTask RestoreAsync(Stream image)
+        {
+            using var copy = new MemoryStream();
+            await image.CopyToAsync(copy, CancellationToken.None);
+            Bytes = copy.ToArray();
+        }
+
+        public ValueTask WriteAsync(Stream image, CancellationToken cancellation) =>
+            image.WriteAsync(Bytes, cancellation);
+
+        public void Dispose() { }
+    }
+}
