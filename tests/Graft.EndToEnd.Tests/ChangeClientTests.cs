@@ -13,7 +13,8 @@ public sealed class ChangeClientTests
         var client = new NpmProject(Directory.CreateDirectory(nodes.PathOf("client")).FullName);
         await client.InstallAsync("ChangesJs", nodes.Bound);
         await nodes.StartAsync(3);
-        while (!(await nodes.UntilAsync(0, "status")).Out.Contains("3/3 voters", StringComparison.Ordinal))
+        string[] status = ["status", "-c", nodes.Addresses[0]];
+        while (!(await nodes.UntilAsync(0, status)).Out.Contains("3/3 voters", StringComparison.Ordinal))
         {
             await Task.Delay(GraftCommand.PollInterval, nodes.Bound);
         }
