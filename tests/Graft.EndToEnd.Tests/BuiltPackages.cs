@@ -7,6 +7,12 @@ public sealed class BuiltPackages : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-packages-").FullName;
 
+    /// <summary>
+    /// The time added to the hang limit of a test that builds Graft. Such a build needs minutes of CPU time, and shares
+    /// the cores with all other tests.
+    /// </summary>
+    internal static TimeSpan BuildAllowance => HangLimit.Duration * 2;
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     /// <summary>

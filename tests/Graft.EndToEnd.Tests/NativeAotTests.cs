@@ -12,7 +12,7 @@ public sealed class NativeAotTests : IAsyncDisposable
 {
     private const string Project = "Graft.AotProcess";
 
-    private readonly GraftNodes _directory = new();
+    private readonly GraftNodes _directory = new(BuiltPackages.BuildAllowance);
     private readonly List<ExampleProcess> _processes = [];
 
     private CancellationToken Bound => _directory.Bound;

@@ -18,7 +18,7 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         ("win-arm64", "e_sqlite3.dll"),
     ];
 
-    private readonly CancellationTokenSource _bound = HangLimit.Start();
+    private readonly CancellationTokenSource _bound = HangLimit.Start(BuiltPackages.BuildAllowance);
     private readonly PageSession _session;
 
     public NuGetPackageTests(BuiltPackages packages) => _session = packages.NewSession();

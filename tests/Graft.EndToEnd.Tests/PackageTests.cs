@@ -7,7 +7,7 @@ namespace Graft.EndToEnd.Tests;
 [Trait("Job", "Packages")]
 public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
 {
-    private readonly CancellationTokenSource _bound = HangLimit.Start();
+    private readonly CancellationTokenSource _bound = HangLimit.Start(BuiltPackages.BuildAllowance);
     private readonly PageSession _session;
 
     public PackageTests(BuiltPackages packages) => _session = packages.NewSession();

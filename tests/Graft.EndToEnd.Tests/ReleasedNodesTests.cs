@@ -19,7 +19,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
     private const string Reader = $"tests/{SqliteTests}/Releases/DecidedCommands.cs";
     private const int NewestRules = 4;
 
-    private readonly GraftNodes _nodes = new();
+    private readonly GraftNodes _nodes = new(BuiltPackages.BuildAllowance);
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
 
     public async ValueTask DisposeAsync()
