@@ -90,6 +90,23 @@ public sealed class ApplyTests
         Assert.Equal("2\n3", await database.RowsAsync("SELECT a FROM t"));
     }
 
+    [Fact]
+    public async Task A_commit_that_violates_a_deferred_key_is_not_reported_as_missing()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync(
+            "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p DEFERRABLE INITIALLY DEFERRED)"
+        );
+
+        SqlAnswer failed = await database.ExecuteAsync("BEGIN; INSERT INTO c VALUES (1); COMMIT");
+        SqlAnswer open = await database.ExecuteAsync("BEGIN; INSERT INTO c VALUES (1)");
+
+        Assert.Equal(ResultCode.ConstraintForeignKey, failed.Refusal!.Code);
+        Assert.Equal("FOREIGN KEY constraint failed. Nothing was applied", failed.Refusal.Message);
+        Assert.Contains("BEGIN without COMMIT", open.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM c"));
+    }
+
     [Theory]
     [InlineData("INSERT OR ROLLBACK INTO t VALUES (1)")]
     [InlineData("INSERT INTO r VALUES (1)")]

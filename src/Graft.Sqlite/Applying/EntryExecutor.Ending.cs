@@ -185,6 +185,10 @@ internal sealed partial class EntryExecutor
             // The request is rolled back because of a failed statement, so no other rule applies.
             _inTransaction = false;
         }
+        else if (_inTransaction && session.Rules.ReportsFailedCommits && HasFailedCommit())
+        {
+            Refuse(ResultCode.ConstraintForeignKey, session.Errors.NotApplied(SqliteMessages.ForeignKey));
+        }
         else if (_inTransaction)
         {
             Refuse(ResultCode.Error, session.Errors.BeginWithoutCommit);
@@ -201,6 +205,9 @@ internal sealed partial class EntryExecutor
             Refuse(ResultCode.TooBig, session.Errors.ResultTooLarge(_head.AnswerBytesMax));
         }
     }
+
+    // A COMMIT that violates a deferred foreign key leaves its transaction open (sqlite.org/foreignkeys.html, 4.2).
+    private bool HasFailedCommit() => _failed && _traits.HasFlag(StatementTraits.Commits) && HasDeferredViolations();
 
     private void ValidateSchema()
     {

@@ -131,6 +131,7 @@ internal sealed record SqlRules
         RestrictsLocales = true,
         ResetsEstimatesOnRollback = true,
         HasStandardErrors = true,
+        ReportsFailedCommits = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
@@ -412,6 +413,12 @@ internal sealed record SqlRules
     /// sorts by its result (<see cref="LocaleCalls"/>). Rule set 3 accepts both.
     /// </summary>
     public bool RestrictsLocales { get; init; }
+
+    /// <summary>
+    /// A request whose <c>COMMIT</c> fails on a deferred foreign key is refused with that error. Rule sets 1 to 3
+    /// report a missing <c>COMMIT</c>, because the transaction is still open.
+    /// </summary>
+    public bool ReportsFailedCommits { get; init; }
 
     /// <summary>
     /// After a request has attempted a schema change, each rollback within that request reloads the planner's row
