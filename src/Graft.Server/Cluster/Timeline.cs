@@ -73,6 +73,18 @@ internal sealed class Timeline
         }
     }
 
+    /// <summary>
+    /// Stops writing to the file, because the process no longer owns the directory. Later events, such as the loss of a
+    /// connection that was closing, stay in memory.
+    /// </summary>
+    internal void Close()
+    {
+        lock (_gate)
+        {
+            _path = null;
+        }
+    }
+
     /// <param name="kind">The kind of event.</param>
     /// <param name="text">A human-readable description.</param>
     /// <param name="term">The term, or null if irrelevant.</param>
@@ -170,9 +182,9 @@ internal sealed class Timeline
     {
         try
         {
-            if (_path is not null)
+            if (_path is { } path)
             {
-                use(_path);
+                use(path);
             }
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

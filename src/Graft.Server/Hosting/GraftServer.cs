@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Net;
-using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
 using Graft.Network;
 using Graft.Pages;
@@ -23,8 +22,6 @@ public sealed partial class GraftServer : IAsyncDisposable
     // Every call is authorized against the current accounts anyway. This periodic check only closes connections,
     // including those of nodes, whose credentials are no longer valid.
     private static readonly TimeSpan ReauthorizeInterval = TimeSpan.FromSeconds(5);
-
-    private static readonly TimeSpan LastBytesTimeout = TimeSpan.FromSeconds(1);
 
     // The limit on accepted connections that aren't yet, or are no longer, counted as HTTP clients.
     private const int UnsettledMax = 2048;
@@ -536,65 +533,6 @@ public sealed partial class GraftServer : IAsyncDisposable
         finally
         {
             client?.End();
-        }
-    }
-
-    // Stop the web server last: other nodes connect through the shared port, and a leader must transfer leadership
-    // first.
-    private async Task StopAsync()
-    {
-        Exception? failure = null;
-        _timeline.Add("stopped", "the node is shutting down");
-        bool canServe = _node is { Failed.IsCompleted: false, Removed.IsCompleted: false };
-        await _gate.LingerAsync(canServe ? _options.StopDelay : TimeSpan.Zero, _time);
-        Task empty = _gate.CloseAsync();
-        await _ended.CancelAsync();
-        await AttemptAsync(() => _reauthorizing);
-        await AttemptAsync(() => _savingMembers);
-        await AttemptAsync(() => _agreeing);
-        await AttemptAsync(() => _inviting);
-        await AttemptAsync(() => empty.WaitAsync(_options.DrainTimeout, _time, CancellationToken.None));
-        await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
-        await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
-        await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));
-        await AttemptAsync(async () => await (_node?.DisposeAsync() ?? ValueTask.CompletedTask));
-        await AttemptAsync(async () =>
-        {
-            // A client that hasn't read a response by now never will. Wait only for the last bytes of the other
-            // responses.
-            using var timeout = new CancellationTokenSource(
-                empty.IsCompleted ? _options.DrainTimeout : LastBytesTimeout,
-                _time
-            );
-            await _web.StopAsync(timeout.Token);
-        });
-        await AttemptAsync(async () => await _web.DisposeAsync());
-        await AttemptAsync(() => _export?.EndAsync() ?? Task.CompletedTask);
-        await AttemptAsync(async () => await (_database?.Machine.DisposeAsync() ?? ValueTask.CompletedTask));
-        _ended.Dispose();
-        _gate.Dispose();
-        if (failure is not null)
-        {
-            ExceptionDispatchInfo.Throw(failure);
-        }
-
-        // Stop every component, even if another one failed to stop.
-        async Task AttemptAsync(Func<Task> stop)
-        {
-            try
-            {
-                await stop();
-            }
-            catch (TimeoutException)
-            {
-                // Requests that are still waiting are aborted.
-            }
-#pragma warning disable CA1031 // Rethrown once everything has stopped.
-            catch (Exception thrown)
-#pragma warning restore CA1031
-            {
-                failure ??= thrown;
-            }
         }
     }
 }

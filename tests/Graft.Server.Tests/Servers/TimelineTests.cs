@@ -29,6 +29,18 @@ public sealed class TimelineTests : IDisposable
     }
 
     [Fact]
+    public void A_closed_timeline_leaves_the_directory_alone()
+    {
+        Timeline timeline = Open();
+        timeline.Close();
+        System.IO.File.Delete(File);
+
+        timeline.Add("link", "n1 lost the connection to n2");
+
+        Assert.Empty(Directory.GetFileSystemEntries(_directory));
+    }
+
+    [Fact]
     public void Leader_loss_is_dated_from_the_last_contact()
     {
         Open().Add("lost", "n1 has lost the leader", 2, after: TimeSpan.FromMilliseconds(700));
