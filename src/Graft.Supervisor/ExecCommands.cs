@@ -12,10 +12,10 @@ internal sealed class ExecCommands
     private readonly Func<FileIdentity, string?> _findDatabase;
     private readonly List<(ExecClient Client, StartedProcess Command)> _commands = [];
 
-    internal ExecCommands(RunProcesses processes, DatabaseFiles[] databases)
+    internal ExecCommands(RunProcesses processes, Func<FileIdentity, string?> findDatabase)
     {
         _processes = processes;
-        _findDatabase = file => Array.Find(databases, database => database.Has(file))?.Path;
+        _findDatabase = findDatabase;
     }
 
     /// <summary>Runs the command of a <c>graft exec</c> process that has connected to the node.</summary>

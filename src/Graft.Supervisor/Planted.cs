@@ -7,5 +7,8 @@ namespace Graft.Supervisor;
 internal static partial class Planted
 {
     internal const bool OpenCommitForgotten = Id == nameof(OpenCommitForgotten); // an abandoned commit is kept
-    internal const bool FreshSizeBelieved = Id == nameof(FreshSizeBelieved); // a new -shm file has 0 pages
+    internal const bool OpenCommitKeptAtReset = Id == nameof(OpenCommitKeptAtReset); // the same, at a WAL reset
+    internal const bool PersistCommitNotHeld = Id == nameof(PersistCommitNotHeld); // a zeroed header isn't a commit
+    internal const bool HotRollbackNotSent = Id == nameof(HotRollbackNotSent); // a rollback's pages aren't replicated
+    internal const bool StampNotChecked = Id == nameof(StampNotChecked); // a commit builds on a foreign file
 }

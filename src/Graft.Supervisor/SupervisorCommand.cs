@@ -12,13 +12,18 @@ internal static class SupervisorCommand
 
     private const int WrongUsage = 2;
 
+    // SECCOMP_IOCTL_NOTIF_ADDFD, without which no write to a database would be intercepted.
+    private static readonly Version KernelMin = new(5, 9);
+
     /// <summary>The reason that this machine cannot supervise an application, or null if it can.</summary>
     internal static string? UnsupportedReason =>
-        OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64
-            ? null
-            : "graft run requires Linux on x64. On this platform, use graft start, and connect the application "
-                + "with SQL over "
-                + "HTTP, a libSQL client or the ADO.NET provider.";
+        !OperatingSystem.IsLinux() || RuntimeInformation.OSArchitecture != Architecture.X64
+            ? "graft run requires Linux on x64. On this platform, use graft start, and connect the application "
+                + "with SQL over HTTP, a libSQL client or the ADO.NET provider."
+        : Environment.OSVersion.Version is var kernel && kernel < KernelMin
+            ? $"graft run requires Linux {KernelMin} or later, but this machine runs {kernel.ToString(2)}. "
+                + "Upgrade the kernel, or use graft start."
+        : null;
 
     internal static int Run(string[] arguments)
     {
@@ -51,6 +56,22 @@ internal static class SupervisorCommand
         ProcessTree.AdoptOrphans();
         LastRun.End(options.Home);
         using var node = new NodeSocket(options.Node);
+        try
+        {
+            return Supervise(options, node);
+        }
+        catch (IOException failure) when (options.Protocol > 1)
+        {
+            ProcessTree.End();
+            node.SendFailed(failure.Message);
+            node.Drain();
+            throw;
+        }
+    }
+
+    private static int Supervise(SupervisorOptions options, NodeSocket node)
+    {
+        const int ChildChanged = 17;
         if (!new RunMark(options.Home).TryApply())
         {
             node.Log(
@@ -61,14 +82,13 @@ internal static class SupervisorCommand
             );
         }
 
-        DatabaseFiles[] databases = [.. options.Databases.Select(path => new DatabaseFiles(path))];
-        using var loop = new SupervisorLoop(options, node, databases);
+        using var loop = new SupervisorLoop(options, node);
         PosixSignalRegistration[] signals = [.. ForwardSignals(loop)];
+
+        // The runtime has just installed a handler for SIGCHLD, which would run at every ptrace stop for no purpose.
+        Linux.RestoreDefaultAction(ChildChanged);
         int exitCode = loop.Run();
         Array.ForEach(signals, signal => signal.Dispose());
-
-        // Close the databases last. That releases the locks and checkpoints everything into the main file.
-        Array.ForEach(databases, database => database.Dispose());
         return exitCode;
     }
 

@@ -9,8 +9,7 @@ namespace Graft.Supervisor;
 /// </summary>
 internal sealed unsafe class SupervisorLoop : IDisposable
 {
-    // The poll intervals while any DatabaseGuard is unsettled, such as by a commit that is not yet visible, and
-    // otherwise.
+    // The poll intervals while processes are being killed, and before the run begins.
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 
@@ -19,51 +18,45 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private const int LeftBehindMilliseconds = 5000;
 
     private readonly NodeSocket _node;
-    private readonly DatabaseFiles[] _databases;
-    private readonly DatabaseGuard[] _guards;
+    private readonly SupervisorOptions _options;
+    private readonly GuardedDatabases _databases;
     private readonly RunProcesses _processes;
-    private readonly Launch _program;
     private readonly ExecCommands _commands;
     private readonly CallListener _listener;
+    private readonly CallRefusals _refusals;
     private readonly ProgramCalls _calls;
     private readonly OpenFilesWatch _openFiles;
     private readonly LeaseClock _lease;
     private readonly int _wake;
-    private readonly ulong _run;
     private bool _hasBegun;
     private bool _isListening = true;
     private bool _isExitHandled;
+    private bool _haveAllExited;
     private volatile bool _isOver;
     private long _nextPoll;
     private long _allocated;
     private long _killAt = long.MaxValue;
 
-    internal SupervisorLoop(SupervisorOptions options, NodeSocket node, DatabaseFiles[] databases)
+    internal SupervisorLoop(SupervisorOptions options, NodeSocket node)
     {
-        const int CloseOnExecute = 0x80000;
+        _options = options;
         _node = node;
-        _databases = databases;
-        _run = options.Run;
-        _wake = (int)Linux.Call(SystemCall.Event, 0, CloseOnExecute);
-        _program = Launch.Program(options.Command);
-        _processes = new RunProcesses(new CallFilter(databases.Select(file => file.PageSize)), Wake);
-        _commands = new ExecCommands(_processes, databases);
+        var roots = new RunRoots(options.Roots, options.Databases, ExcludePatterns.Parse(options.Excludes));
+        _wake = (int)Linux.Call(SystemCall.Event, 0, Linux.CloseOnExecute);
+        _processes = new RunProcesses(Wake);
         _listener = new CallListener(_processes.WaitForListener());
-        _guards =
-        [
-            .. databases.Select(
-                (files, place) =>
-                    new DatabaseGuard(
-                        (byte)place,
-                        files,
-                        _listener,
-                        node,
-                        isCopied: !options.IsWhole && !files.IsChanged
-                    )
-            ),
-        ];
-        _calls = new ProgramCalls(_listener, databases, _guards, node.Log);
-        _openFiles = new OpenFilesWatch(databases, Wake);
+        _refusals = new CallRefusals(_listener, node, options.Protocol);
+        var held = new HeldCalls(_listener, _refusals.Report);
+        _databases = new GuardedDatabases(
+            new GuardOptions(options.Databases, options.Replicated, options.Protocol, options.Rules, options.IsWhole),
+            held,
+            node,
+            roots,
+            WatchedDescriptors.IsOpenInRun
+        );
+        _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node);
+        _commands = new ExecCommands(_processes, _databases.FindPath);
+        _openFiles = new OpenFilesWatch(_databases.FindPath, Wake);
         _lease = new LeaseClock(EndWithLease);
     }
 
@@ -71,7 +64,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
     public void Dispose()
     {
-        _program.Dispose();
+        _databases.Dispose();
         _processes.Dispose();
     }
 
@@ -84,19 +77,12 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         // The application's intercepted calls wait for this thread. The application's processes are started by another
         // thread and do not inherit this setting.
         TimeSlice.Shorten();
-        _node.SendHello(
-            _run,
-            [
-                .. _databases.Select(files =>
-                    (files.Path, files.PageSize, files.TryReadState(out WalState state) ? state.Pages : 0)
-                ),
-            ]
-        );
-        while ((!_processes.HaveAllExited || IsSettling()) && (_hasBegun || !_isOver))
+        _node.SendHello(_options.Protocol, _options.Run, _databases.ListForHello());
+        while ((!HaveAllExited() || IsSettling()) && (_hasBegun || !_isOver))
         {
             Wait();
             ReadNode();
-            PollGuards();
+            PollDatabases();
             _commands.ReportOutcomes(isLast: false);
             ReportFindings();
             End();
@@ -107,15 +93,32 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
         // A run that is stopped before its application starts has not failed.
         int exitCode = _hasBegun ? _processes.Program.ExitCode : 128 + Linux.Terminate;
+        if (_options.Protocol > 1 && _processes.Program.Failure is { } failure)
+        {
+            _node.SendFailed(failure);
+        }
+
         _node.Log(LogLevel.Debug, Summarize());
         _node.SendEnded(exitCode);
         _node.Drain();
         return exitCode;
     }
 
+    private bool HaveAllExited()
+    {
+        if (!_haveAllExited && _processes.HaveAllExited)
+        {
+            _haveAllExited = true;
+            _databases.OnProcessesExited();
+            SchedulePoll();
+        }
+
+        return _haveAllExited;
+    }
+
     // A majority may have a commit that the application's processes never saw. They continued without that commit, so
     // it must be reverted before the supervisor exits, or it would appear in the next run.
-    private bool IsSettling() => !_isOver && Now < _killAt && Array.Exists(_guards, guard => guard.IsUnsettled);
+    private bool IsSettling() => !_isOver && Now < _killAt && _databases.IsUnsettled;
 
     private void Wait()
     {
@@ -123,7 +126,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         const short Writable = 4;
         const short HungUp = 16;
         Awaited* files = stackalloc Awaited[3];
-        files[0] = new Awaited { File = _isListening ? _listener.File : -1, Events = Readable };
+
+        // While the node isn't reading, calls wait in the kernel, because their hints must not be dropped.
+        files[0] = new Awaited { File = _isListening && !_node.IsCongested ? _listener.File : -1, Events = Readable };
         short ofNode = _node.HasOutput ? (short)(Readable | Writable) : Readable;
         files[1] = new Awaited { File = _node.File, Events = ofNode };
         files[2] = new Awaited
@@ -136,16 +141,14 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         if ((files[0].Found & Readable) != 0 && _listener.TryReceive(out Notification call))
         {
             _calls.Handle(call);
+            SchedulePoll();
         }
 
         _isListening &= (files[0].Found & HungUp) == 0;
         if ((files[1].Found & Writable) != 0)
         {
             _node.Flush();
-            foreach (DatabaseGuard guard in _guards)
-            {
-                guard.Send();
-            }
+            _databases.Send();
         }
 
         if ((files[1].Found & ~Writable) != 0)
@@ -175,7 +178,11 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _nextPoll = _hasBegun ? _nextPoll : 0;
                     break;
                 case NodeMessage.Decision:
-                    Decide(message.Number, isYes);
+                    _databases.Decide(message.Number, isYes);
+                    SchedulePoll();
+                    break;
+                case NodeMessage.Rules:
+                    _databases.SetRules((int)message.Number);
                     break;
                 case NodeMessage.Majority:
                     SetMajority(isYes);
@@ -187,6 +194,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _processes.Program.Signal(Linux.Terminate);
                     _killAt = Math.Min(_killAt, Now + (long)message.Number);
                     _isOver |= !_hasBegun;
+                    EndIdle(0);
                     break;
                 case NodeMessage.Execute when _node.TryTakeConnection(out Socket? connection):
                     _commands.Execute(connection);
@@ -215,25 +223,11 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         );
     }
 
-    private void Decide(ulong number, bool isCommitted)
-    {
-        foreach (DatabaseGuard guard in _guards)
-        {
-            if (guard.Decide(number, isCommitted))
-            {
-                _nextPoll = Math.Min(_nextPoll, Now + SoonMilliseconds);
-                return;
-            }
-        }
-    }
+    private void SchedulePoll() => _nextPoll = Math.Min(_nextPoll, Now + _databases.PollMilliseconds);
 
     private void SetMajority(bool hasMajority)
     {
-        foreach (DatabaseGuard guard in _guards)
-        {
-            guard.SetMajority(hasMajority);
-        }
-
+        _databases.SetMajority(hasMajority);
         _node.Log(
             hasMajority ? LogLevel.Information : LogLevel.Warning,
             hasMajority
@@ -245,7 +239,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _nextPoll = 0;
     }
 
-    private void PollGuards()
+    private void PollDatabases()
     {
         if (Now < _nextPoll)
         {
@@ -258,31 +252,52 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             return;
         }
 
-        bool isUnsettled = false;
-        foreach (DatabaseGuard guard in _guards)
+        _databases.Poll();
+        _nextPoll = Now + _databases.PollMilliseconds;
+        if (!_hasBegun && !_databases.IsUnsettled && !_isOver)
         {
-            guard.Poll();
-            isUnsettled |= guard.IsUnsettled;
+            Begin();
+        }
+    }
+
+    private void Begin()
+    {
+        _hasBegun = true;
+        _allocated = GC.GetAllocatedBytesForCurrentThread();
+        if (_options.Protocol > 1)
+        {
+            _node.SendStarted();
         }
 
-        _nextPoll = Now + (isUnsettled ? SoonMilliseconds : IdleMilliseconds);
-        if (!_hasBegun && !isUnsettled && !_isOver)
+        if (_options.IsIdle)
         {
-            _hasBegun = true;
-            _allocated = GC.GetAllocatedBytesForCurrentThread();
-            _processes.Begin(_program);
-            _openFiles.Begin();
+            _processes.BeginIdle();
+        }
+        else
+        {
+            _processes.Begin(Launch.Program(_options.Command));
+        }
+
+        _openFiles.Begin();
+    }
+
+    // In a run without an application, the commands get SIGTERM and the node's timeout, as the application would.
+    private void EndIdle(int exitCode)
+    {
+        if (_options.IsIdle && _hasBegun && !_isExitHandled)
+        {
+            _isExitHandled = true;
+            _allocated = GC.GetAllocatedBytesForCurrentThread() - _allocated;
+            _processes.EndIdle(exitCode);
+            ProcessTree.Signal(Linux.Terminate);
         }
     }
 
     private void ReportFindings()
     {
-        while (
-            _openFiles.Found.TryPeek(out (Finding What, string Text) found)
-            && _node.TrySendFound(found.What, found.Text)
-        )
+        while (_openFiles.Found.TryDequeue(out string? writer))
         {
-            _openFiles.Found.TryDequeue(out _);
+            _node.SendFound(Finding.OutsideWriter, writer);
         }
     }
 
@@ -307,6 +322,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         if (_isOver || Now >= _killAt)
         {
             ProcessTree.Signal(Linux.Kill);
+            EndIdle(128 + Linux.Kill);
             _nextPoll = Math.Min(_nextPoll, Now + SoonMilliseconds);
         }
         else if (_killAt != long.MaxValue)
@@ -333,9 +349,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     }
 
     private string Summarize() =>
-        $"Run {_run} finished: {_guards.Sum(guard => guard.Commits)} commits replicated, "
-        + $"{_guards.Sum(guard => guard.Repairs)} "
-        + $"repairs of the replicated copy, {_calls.Refused} system calls rejected, {_allocated} bytes allocated by "
+        $"Run {_options.Run} finished: {_databases.Commits} commits replicated, {_databases.Repairs} repairs of the "
+        + $"replicated copy, {_refusals.Count + _databases.Refused} system calls rejected, {_allocated} "
+        + "bytes allocated by "
         + "the supervisor's main loop.";
 
     private struct Awaited

@@ -11,8 +11,8 @@ namespace Graft.Supervisor;
 /// <param name="IsWhole">
 /// Whether to send all pages of the databases first, because the node does not have them yet.
 /// </param>
-/// <param name="Databases">The paths of the databases.</param>
-/// <param name="Command">The application's executable and arguments.</param>
+/// <param name="Databases">The paths of the named databases.</param>
+/// <param name="Command">The application's executable and arguments. Ignored if <see cref="IsIdle"/> is set.</param>
 internal sealed record SupervisorOptions(
     string Node,
     ulong Run,
@@ -23,49 +23,101 @@ internal sealed record SupervisorOptions(
 )
 {
     internal const string Usage =
-        "--node SOCKET --run NUMBER --home DIRECTORY [--whole] --database FILE [--database FILE ...] "
-        + "-- PROGRAM [ARGUMENTS]";
+        "--node SOCKET --run NUMBER --home DIRECTORY [--protocol 2] [--rules NUMBER] [--whole] [--database FILE]... "
+        + "[--files NAME=DIRECTORY]... [--exclude PATTERN]... [--replicated FILE]... (--idle | -- PROGRAM [ARGUMENTS])";
+
+    private static readonly string[] WithValue =
+    [
+        "--node",
+        "--run",
+        "--home",
+        "--protocol",
+        "--rules",
+        "--database",
+        "--files",
+        "--exclude",
+        "--replicated",
+    ];
+
+    /// <summary>
+    /// The version of the protocol with the node. A node of release 0.2.0 that is still running after a package upgrade
+    /// specifies none, and gets version 1.
+    /// </summary>
+    internal int Protocol { get; private init; }
+
+    /// <summary>The version of the page group's rules.</summary>
+    internal int Rules { get; private init; }
+
+    /// <summary>Whether the run has no application, and only serves <c>graft exec</c>.</summary>
+    internal bool IsIdle { get; private init; }
+
+    /// <summary>The replicated directories.</summary>
+    internal IReadOnlyList<FileRoot> Roots { get; private init; } = [];
+
+    internal IReadOnlyList<string> Excludes { get; private init; } = [];
+
+    /// <summary>The paths of the databases that the node has rebuilt from the replicated pages.</summary>
+    internal IReadOnlyList<string> Replicated { get; private init; } = [];
 
     internal static SupervisorOptions Parse(string[] arguments)
     {
-        int end = Array.IndexOf(arguments, "--");
-        if (end < 0 || end == arguments.Length - 1)
+        var named = new List<(string Name, string Value)>();
+        int index = 0;
+        for (; index < arguments.Length && arguments[index] != "--"; index++)
+        {
+            string name = arguments[index];
+            bool hasValue = name is not ("--whole" or "--idle");
+            if (hasValue && (!WithValue.Contains(name, StringComparer.Ordinal) || ++index == arguments.Length))
+            {
+                throw new FormatException($"Argument '{name}' is unknown or has no value.");
+            }
+
+            named.Add((name, arguments[index]));
+        }
+
+        ILookup<string, string> values = named.ToLookup(
+            static each => each.Name,
+            static each => each.Value,
+            StringComparer.Ordinal
+        );
+        string[] command = [.. arguments.Skip(index + 1)];
+        if (command.Length == 0 && !values.Contains("--idle"))
         {
             throw new FormatException("Missing application command. Put it after --.");
         }
 
-        var named = new Dictionary<string, string>(StringComparer.Ordinal);
-        var databases = new List<string>();
-        bool isWhole = false;
-        for (int index = 0; index < end; index++)
-        {
-            string name = arguments[index];
-            if (name == "--whole")
-            {
-                isWhole = true;
-            }
-            else if (name is not ("--node" or "--run" or "--home" or "--database") || ++index == end)
-            {
-                throw new FormatException($"Argument '{name}' is unknown or has no value.");
-            }
-            else if (name == "--database")
-            {
-                databases.Add(arguments[index]);
-            }
-            else
-            {
-                named[name] = arguments[index];
-            }
-        }
-
+        string[] databases = [.. values["--database"]];
         return
-            databases.Count is > 0 and <= byte.MaxValue
-            && named.TryGetValue("--node", out string? node)
-            && named.TryGetValue("--home", out string? home)
-            && ulong.TryParse(named.GetValueOrDefault("--run"), CultureInfo.InvariantCulture, out ulong run)
-            ? new SupervisorOptions(node, run, home, isWhole, databases, arguments[(end + 1)..])
+            (databases.Length > 0 || values.Contains("--files"))
+            && databases.Length <= byte.MaxValue
+            && values["--node"].LastOrDefault() is { } node
+            && values["--home"].LastOrDefault() is { } home
+            && ulong.TryParse(values["--run"].LastOrDefault(), CultureInfo.InvariantCulture, out ulong run)
+            ? new SupervisorOptions(node, run, home, values.Contains("--whole"), databases, command)
+            {
+                Protocol = ParseVersion(values, "--protocol"),
+                Rules = ParseVersion(values, "--rules"),
+                IsIdle = values.Contains("--idle"),
+                Roots = [.. values["--files"].Select(ParseRoot)],
+                Excludes = [.. values["--exclude"]],
+                Replicated = [.. values["--replicated"]],
+            }
             : throw new FormatException(
-                "--node, --run (a number), --home and 1 to 255 --database options are required."
+                "--node, --run (a number), --home, and --files or 1 to 255 --database options are required."
             );
     }
+
+    private static int ParseVersion(ILookup<string, string> values, string name) =>
+        values[name].LastOrDefault() switch
+        {
+            null or "1" => 1,
+            "2" => 2,
+            var other => throw new FormatException($"{name} must be 1 or 2, but was '{other}'."),
+        };
+
+    // The name may contain an equals sign, but no slash, and the directory is absolute.
+    private static FileRoot ParseRoot(string text) =>
+        text.IndexOf("=/", StringComparison.Ordinal) is > 0 and int end
+            ? new FileRoot(text[..end], text[(end + 1)..])
+            : throw new FormatException($"--files must be NAME=DIRECTORY with an absolute path, but was '{text}'.");
 }

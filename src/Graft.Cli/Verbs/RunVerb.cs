@@ -24,6 +24,12 @@ internal static class RunVerb
         HelpName = "file",
     };
 
+    private static readonly Option<string?> RunAs = new(RunAsUser.Flag)
+    {
+        Description = "When started as root, run the node and the application as this user",
+        HelpName = "user[:group]",
+    };
+
     private static readonly Option<string[]> Listen = new("--listen")
     {
         Description =
@@ -102,7 +108,7 @@ internal static class RunVerb
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
-        foreach (Option option in (Option[])[Health, HealthGrace, Trial, .. StartVerb.OptionsOfNodes])
+        foreach (Option option in (Option[])[Health, HealthGrace, Trial, RunAs, .. StartVerb.OptionsOfNodes])
         {
             verb.Options.Add(option);
         }
@@ -212,6 +218,11 @@ internal static class RunVerb
 
         NodeStart start = Read(run);
         StartVerb.Validate(run, start.Server);
+        if (run.Typed.GetValue(RunAs) is { } user)
+        {
+            RunAsUser.Apply(user, start);
+        }
+
         return await ServedNode.RunAsync(run, start, cancellation);
     }
 

@@ -1,22 +1,25 @@
-using System.Buffers.Binary;
 using System.Threading.Channels;
 using Graft.DatabasePages;
+using Graft.Storage;
 using Graft.Supervisor;
 
 namespace Graft.Programs;
 
-/// <summary>Submits the commits of one database to the replicated log, one at a time.</summary>
+/// <summary>
+/// Submits the commits of one database to the replicated log, one at a time. Audits pass through the same queue, so the
+/// replica is at exactly the commit that the supervisor read the audited pages from.
+/// </summary>
 /// <param name="run">The application run that the commits belong to.</param>
-/// <param name="database">The name of the database.</param>
-/// <param name="pageSize">The page size in bytes.</param>
+/// <param name="name">The database's path in the tree.</param>
+/// <param name="databases">The run's databases.</param>
 /// <param name="link">The connection to the supervisor, which receives the outcome of each commit.</param>
-/// <param name="observer">Receives the pages and the outcome of each transaction.</param>
+/// <param name="control">Ends the run.</param>
 internal sealed class CommitQueue(
     PageRun run,
-    string database,
-    int pageSize,
+    string name,
+    RunDatabases databases,
     SupervisorLink link,
-    ICommitObserver observer
+    IRunControl control
 )
 {
     // The number of parts of a large commit that may be queued. Each has up to 2 MiB.
@@ -31,7 +34,19 @@ internal sealed class CommitQueue(
         }
     );
 
+    private readonly TreePath _path = TreePath.Of(name);
+    private readonly ICommitObserver _observer = databases.ObserverOf(name);
+    private int _pageSize;
+
+    // The file's mode and owner, until the tree has them.
+    private FileOwnership? _ownership;
+
+    // The transaction whose earlier parts are in the log.
     private PageCommit? _commit;
+    private string? _refusal;
+    private bool _hasAuditFailed;
+
+    internal string Name => name;
 
     /// <summary>Called with the reason when a commit is rejected.</summary>
     internal Action<string>? Refused { get; init; }
@@ -43,77 +58,163 @@ internal sealed class CommitQueue(
     internal void End() => _waiting.Writer.TryComplete();
 
     /// <summary>Sends commits until <see cref="End"/> is called.</summary>
-    /// <returns>False if the run is over, in which case no further outcome may reach the application.</returns>
-    internal async Task<bool> RunAsync()
+    /// <param name="ended">Canceled when the supervisor has exited.</param>
+    internal async Task RunAsync(CancellationToken ended)
     {
         bool isOver = false;
-        await foreach (ReceivedSupervisorMessage message in _waiting.Reader.ReadAllAsync())
+        await foreach (ReceivedSupervisorMessage message in _waiting.Reader.ReadAllAsync(CancellationToken.None))
         {
             using (message)
             {
-                isOver = isOver || !await TakeAsync(message);
+                try
+                {
+                    isOver = isOver || !await TakeAsync(message, ended);
+                }
+                catch (OperationCanceledException)
+                {
+                    isOver = true;
+                }
+                catch (Exception failure)
+                    when (failure is IOException or DiskException or InvalidDataException or InvalidOperationException)
+                {
+                    isOver = true;
+                    control.Fail($"Could not read this node's replica of {name}: {failure.Message}");
+                }
+
+                // Once the run is over, no further outcome may reach the application.
                 if (isOver)
                 {
                     link.Kill();
                 }
             }
         }
-
-        return !isOver;
     }
 
-    private async ValueTask<bool> TakeAsync(ReceivedSupervisorMessage message)
+    // Returns false if the run is over.
+    private ValueTask<bool> TakeAsync(ReceivedSupervisorMessage message, CancellationToken ended)
     {
-        PageOutcome outcome;
-        if (message.Kind == SupervisorMessage.Dropped)
+        switch (message.Kind)
         {
-            outcome = _commit is { } begun ? await begun.DropAsync() : PageOutcome.Done;
-            _commit = null;
-            observer.Discard();
-            return outcome != PageOutcome.RunIsOver;
+            case SupervisorMessage.Database:
+                var database = DatabaseMessage.Read(message.Body.Span);
+                (_pageSize, _ownership) = (database.PageSize, database.Ownership);
+                return SendOwnershipAsync();
+            case SupervisorMessage.Dropped:
+                return DropAsync();
+            case SupervisorMessage.Audit:
+                Audit(message);
+                return ValueTask.FromResult(true);
+            default:
+                return SendPartAsync(message, ended);
         }
+    }
 
-        (uint size, uint[] numbers, ReadOnlyMemory<byte> pages) = Read(message.Body);
-        PageCommit commit = _commit ??= run.Begin(database, message.Header.Number, pageSize, size);
-        outcome =
-            commit.Reason.Length > 0 ? PageOutcome.Refused : await commit.SendAsync(numbers, pages, message.IsYes);
-        if (outcome == PageOutcome.RunIsOver)
-        {
-            return false;
-        }
-
-        observer.Add(numbers, pages.Span);
-
-        // A rejection partway through is reported after the last part, because the supervisor always sends all parts.
+    private void Audit(ReceivedSupervisorMessage message)
+    {
+        ReceivedPages different = ReceivedPages
+            .Read(message.Buffer, _pageSize)
+            .RemoveUnchanged(databases.Machine.Tree, _path, out bool hasSameSize);
+        _hasAuditFailed |= !hasSameSize || different.Numbers.Length > 0;
         if (message.IsYes)
         {
-            _commit = null;
-            if (outcome == PageOutcome.Done)
-            {
-                observer.Commit(size);
-            }
-            else
-            {
-                observer.Discard();
-                Refused?.Invoke(commit.Reason);
-            }
+            link.Decide(message.Header.Number, !_hasAuditFailed);
+            _hasAuditFailed = false;
+        }
+    }
 
-            link.Decide(message.Header.Number, outcome == PageOutcome.Done);
+    private async ValueTask<bool> DropAsync()
+    {
+        PageOutcome outcome = _commit is { } begun ? await begun.DropAsync() : PageOutcome.Done;
+        (_commit, _refusal) = (null, null);
+        _observer.Discard();
+        return outcome != PageOutcome.RunIsOver;
+    }
+
+    private async ValueTask<bool> SendPartAsync(ReceivedSupervisorMessage message, CancellationToken ended)
+    {
+        bool isLast = message.IsYes;
+        bool hasSameSize = false;
+        var part = ReceivedPages.Read(message.Buffer, _pageSize);
+        _observer.Add(part.Numbers.Span, part.Pages.Span);
+        if ((message.Header.Flags & PagesMessage.MayBeUnchanged) != 0)
+        {
+            part = part.RemoveUnchanged(databases.Machine.Tree, _path, out hasSameSize);
         }
 
+        // A rollback or a repair often changes nothing, and then needs no log entry.
+        bool isNeeded = part.Numbers.Length > 0 || (isLast && (_commit is not null || !hasSameSize));
+        if (isNeeded && isLast && _refusal is null && databases.Barrier is { } barrier)
+        {
+            _refusal = await barrier.WaitAsync(ended);
+            if (_refusal is not null && _commit is { } begun && await begun.DropAsync() == PageOutcome.RunIsOver)
+            {
+                return false;
+            }
+        }
+
+        if (isNeeded && _refusal is null)
+        {
+            _commit ??= run.Begin(name, message.Header.Number, _pageSize, part.Size);
+            PageOutcome outcome = await _commit.SendAsync(part.Numbers, part.Pages, isLast);
+            if (outcome == PageOutcome.RunIsOver)
+            {
+                return false;
+            }
+
+            _refusal = outcome == PageOutcome.Done ? null : _commit.Reason;
+        }
+
+        // A rejection partway through is reported after the last part, because the supervisor always sends all parts.
+        return !isLast || await DecideAsync(message.Header.Number, part.Size);
+    }
+
+    private async ValueTask<bool> DecideAsync(ulong number, uint size)
+    {
+        string? refusal = _refusal;
+        (_commit, _refusal) = (null, null);
+        if (refusal is null)
+        {
+            _observer.Commit(size);
+            if (!await SendOwnershipAsync())
+            {
+                return false;
+            }
+        }
+        else
+        {
+            _observer.Discard();
+            Refused?.Invoke(refusal);
+        }
+
+        link.Decide(number, refusal is null);
         return true;
     }
 
-    private (uint Size, uint[] Numbers, ReadOnlyMemory<byte> Pages) Read(ReadOnlyMemory<byte> body)
+    // A new database's entry exists only after its first commit, and rules 1 store no attributes.
+    private async ValueTask<bool> SendOwnershipAsync()
     {
-        const int Counts = 8;
-        uint size = BinaryPrimitives.ReadUInt32LittleEndian(body.Span);
-        uint[] numbers = new uint[BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..])];
-        for (int i = 0; i < numbers.Length; i++)
+        if (
+            _ownership is not { } local
+            || databases.Machine.Rules < 2
+            || !databases.Machine.Tree.TryFind(_path, out TreeEntry entry)
+            || entry.Kind != TreeEntryKind.Database
+        )
         {
-            numbers[i] = BinaryPrimitives.ReadUInt32LittleEndian(body.Span[(Counts + (4 * i))..]);
+            return true;
         }
 
-        return (size, numbers, body.Slice(Counts + (4 * numbers.Length), numbers.Length * pageSize));
+        EntryAttributes attributes = entry.Attributes with
+        {
+            Mode = (ushort)local.Mode,
+            User = local.User,
+            Group = local.Group,
+        };
+        TreeBatch batch = run.NewBatch();
+        PageOutcome outcome =
+            attributes != entry.Attributes && batch.TryAddAttributes(_path, attributes)
+                ? (await run.SendAsync(batch)).Outcome
+                : PageOutcome.Done;
+        _ownership = outcome == PageOutcome.Done ? null : local;
+        return outcome != PageOutcome.RunIsOver;
     }
 }

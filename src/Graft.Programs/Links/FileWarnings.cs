@@ -1,3 +1,4 @@
+using Graft.Supervisor;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
@@ -5,54 +6,93 @@ namespace Graft.Programs;
 /// <summary>Collects notices about the application's files and reports each once. Thread-safe.</summary>
 internal sealed class FileWarnings(ILogger logger)
 {
-    private const int Outsider = 1;
-    private const int OtherFolder = 3;
+    // Each run of the application can add findings.
+    private const int CountMax = 2000;
+
+    // NodeVitals.ProgramNotes is limited to 4,096 bytes, and other notices need room too.
+    private const int DirectoryCharactersMax = 2000;
 
     private readonly Lock _gate = new();
-    private readonly SortedSet<(int Kind, string What)> _all = [];
+    private readonly HashSet<(Finding Kind, string Subject)> _all = [];
 
-    /// <summary>Returns all notices, one per line.</summary>
+    /// <summary>Returns all notices, one per line. The unreplicated directories share the last line.</summary>
     public override string ToString()
     {
         lock (_gate)
         {
-            return string.Join('\n', _all.Select(static each => Describe(each.Kind, each.What)));
+            IEnumerable<string> lines = _all.Where(static each => each.Kind != Finding.OtherFolder)
+                .OrderBy(static each => each.Kind)
+                .ThenBy(static each => each.Subject, StringComparer.Ordinal)
+                .Select(static each => Describe(each.Kind, each.Subject));
+            string directories = ListDirectories();
+            return string.Join(
+                '\n',
+                directories.Length == 0 ? lines : lines.Append(Describe(Finding.OtherFolder, directories))
+            );
         }
     }
 
     /// <summary>Records a finding from the supervisor (docs/internals/supervisor.md).</summary>
     internal void Add(int kind, string subject)
     {
+        var finding = (Finding)kind;
+        subject = subject.ReplaceLineEndings(" ");
         lock (_gate)
         {
-            if (!_all.Add((kind, subject)))
+            if (_all.Count >= CountMax || !_all.Add((finding, subject)))
             {
                 return;
             }
         }
 
-        if (kind == OtherFolder)
+        if (finding == Finding.OtherFolder)
         {
-            Log.Tells(logger, Describe(kind, subject));
+            Log.Tells(logger, Describe(finding, subject));
         }
         else
         {
-            Log.Warns(logger, Describe(kind, subject));
+            Log.Warns(logger, Describe(finding, subject));
         }
     }
 
-    private static string Describe(int kind, string subject)
+    private static string Describe(Finding kind, string subject)
     {
-        if (kind != Outsider)
-        {
-            return kind == OtherFolder
-                ? $"The application writes files in {subject}. These files are not replicated."
-                : $"The application opened the SQLite database {subject}, which is not replicated. "
-                    + $"To replicate it, add --database {subject} on all machines.";
-        }
-
         string[] parts = subject.Split(' ', 3);
-        return $"Process {parts[0]} ({parts.ElementAtOrDefault(1)}) opened {parts.ElementAtOrDefault(2)} outside "
-            + "of Graft, so its writes may be lost. Start the process with graft exec.";
+        return kind switch
+        {
+            Finding.OutsideWriter =>
+                $"Process {parts[0]} ({parts.ElementAtOrDefault(1)}) opened {parts.ElementAtOrDefault(2)} outside "
+                    + "of Graft, so its writes may be lost. Start the process with graft exec.",
+            Finding.OtherDatabase => $"The application opened the SQLite database {subject}, which is not replicated. "
+                + $"To replicate it, add --database {subject} on all machines.",
+            Finding.OtherFolder => $"The application writes files in {subject}. These files are not replicated. "
+                + "If they must survive a failover, add --files DIR on all machines.",
+            Finding.Limitation => subject,
+        };
     }
+
+    // Prefers the paths that differ early from their neighbors, so that a tree such as cache/3f/a2 hides no other.
+    private string ListDirectories()
+    {
+        string[] all =
+        [
+            .. _all.Where(static each => each.Kind == Finding.OtherFolder)
+                .Select(static each => each.Subject)
+                .Order(StringComparer.Ordinal),
+        ];
+        int characters = 0;
+        string[] named =
+        [
+            .. all.Select((path, index) => (Path: path, Shared: index == 0 ? 0 : SharedDepth(all[index - 1], path)))
+                .OrderBy(static each => each.Shared)
+                .Select(static each => each.Path)
+                .Where(path => (characters += path.Length + 2) <= DirectoryCharactersMax)
+                .Order(StringComparer.Ordinal),
+        ];
+        return string.Join(", ", named)
+            + (named.Length < all.Length ? $" and {all.Length - named.Length} more directories (see the log)" : "");
+    }
+
+    private static int SharedDepth(string one, string other) =>
+        $"{one}/".AsSpan(0, $"{one}/".AsSpan().CommonPrefixLength($"{other}/")).Count('/');
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Graft.DatabasePages;
+using Graft.Supervisor;
 
 namespace Graft.Programs;
 
@@ -43,10 +44,10 @@ internal static class ContentDigest
     /// If not null, receives the hashes of the main file's pages, in order, with 0 for a page that the WAL supersedes.
     /// </param>
     /// <param name="cancellation">Cancels the computation.</param>
-    /// <returns>Null if the file is missing, isn't a SQLite database, or has a non-empty rollback journal.</returns>
+    /// <returns>Null if the file is missing, isn't a SQLite database, or has a hot rollback journal.</returns>
     internal static ulong? Compute(string path, List<ulong>? hashes, CancellationToken cancellation)
     {
-        if (!File.Exists(path) || new FileInfo(path + "-journal") is { Exists: true, Length: > 0 })
+        if (!File.Exists(path) || HasHotJournal(path))
         {
             return null;
         }
@@ -87,6 +88,18 @@ internal static class ContentDigest
         return digest;
     }
 
+    /// <summary>Whether a transaction was interrupted. A journal whose header is zeroed doesn't count.</summary>
+    internal static bool HasHotJournal(string path)
+    {
+        if (!File.Exists(path + "-journal"))
+        {
+            return false;
+        }
+
+        using FileStream journal = Open(path + "-journal");
+        return journal.ReadByte() > 0;
+    }
+
     // Collects the hashes of the committed pages. Returns the database size after the last commit, or null if the WAL
     // contains no commit.
     private static uint? ReadWal(
@@ -110,7 +123,7 @@ internal static class ContentDigest
         }
 
         bool isBigEndian = (header[3] & 1) != 0;
-        ulong checksum = Checksum(0, header.AsSpan(0, 24), isBigEndian);
+        ulong checksum = WalChecksum.Add(0, header.AsSpan(0, 24), isBigEndian);
         byte[] frame = new byte[FrameHeaderBytes + pageSize];
         List<(uint Number, ulong Hash)> pending = [];
         uint? size = null;
@@ -118,7 +131,8 @@ internal static class ContentDigest
         {
             cancellation.ThrowIfCancellationRequested();
             ReadOnlySpan<byte> page = frame.AsSpan(FrameHeaderBytes);
-            checksum = Checksum(Checksum(checksum, frame.AsSpan(0, 8), isBigEndian), page, isBigEndian);
+            checksum = WalChecksum.Add(checksum, frame.AsSpan(0, 8), isBigEndian);
+            checksum = WalChecksum.Add(checksum, page, isBigEndian);
             if (checksum != BinaryPrimitives.ReadUInt64BigEndian(frame.AsSpan(16)))
             {
                 break;
@@ -135,24 +149,6 @@ internal static class ContentDigest
         }
 
         return size;
-    }
-
-    // The WAL checksum (SQLite file format, section 4.2): two 32-bit sums, with the first in the upper half.
-    private static ulong Checksum(ulong start, ReadOnlySpan<byte> bytes, bool isBigEndian)
-    {
-        unchecked
-        {
-            (uint first, uint second) = ((uint)(start >> 32), (uint)start);
-            bool isSwapped = isBigEndian == BitConverter.IsLittleEndian;
-            ReadOnlySpan<uint> words = MemoryMarshal.Cast<byte, uint>(bytes);
-            for (int at = 0; at < words.Length; at += 2)
-            {
-                first += (isSwapped ? BinaryPrimitives.ReverseEndianness(words[at]) : words[at]) + second;
-                second += (isSwapped ? BinaryPrimitives.ReverseEndianness(words[at + 1]) : words[at + 1]) + first;
-            }
-
-            return ((ulong)first << 32) | second;
-        }
     }
 
     private static FileStream Open(string path) =>

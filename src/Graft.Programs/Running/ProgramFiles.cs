@@ -1,5 +1,9 @@
+using System.Collections.Concurrent;
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using Graft.DatabasePages;
+using Graft.Supervisor;
 
 namespace Graft.Programs;
 
@@ -15,10 +19,17 @@ internal sealed class ProgramFiles : IDisposable
     // The maximum number of moved files to describe, because NodeVitals.ProgramNotes has a size limit.
     private const int AsideNotesMax = 4;
 
+    // Must be shorter than the delay that ReplicatedContent allows after an interrupted run.
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(10);
+
     private readonly IReadOnlyList<ProgramDatabase> _databases;
     private readonly Action<string> _warn;
     private readonly SetAsideFiles _aside;
-    private readonly Dictionary<string, ReplicatedContent> _contents;
+    private readonly ConcurrentDictionary<string, (ProgramDatabase Database, ReplicatedContent Content)> _contents =
+        new(StringComparer.Ordinal);
+    private readonly string _recordsPath;
+    private readonly MachineBoot _boot;
+    private readonly ITimer _heartbeat;
 
     // A file that lists the database files that were created on this machine or adopted from this machine.
     private readonly string _knownPath;
@@ -36,15 +47,15 @@ internal sealed class ProgramFiles : IDisposable
         (_databases, _warn, _aside) = (databases, warn, new SetAsideFiles(home));
         _knownPath = Path.Join(home, "program-files");
         _lastRunPath = Path.Join(home, "program-run");
-        _contents = databases.ToDictionary(
-            static database => database.Name,
-            database => new ReplicatedContent(Path.Join(home, "program-digests", database.Name), boot)
-            {
-                Replicated = () => MarkKnown(database),
-            },
-            StringComparer.Ordinal
-        );
+        (_recordsPath, _boot) = (Path.Join(home, "program-digests"), boot);
+        _heartbeat = TimeProvider.System.CreateTimer(_ => Touch(), null, HeartbeatInterval, HeartbeatInterval);
     }
+
+    /// <summary>
+    /// Returns the local path of a database that the tree has in a replicated directory, or null if this machine
+    /// doesn't replicate that path.
+    /// </summary>
+    internal Func<string, string?> Locate { get; set; } = static _ => null;
 
     /// <summary>Whether this machine has a database file that may be missing from the log.</summary>
     internal bool HasOwn => _databases.Any(database => database.Exists && !IsKnown(database));
@@ -62,7 +73,8 @@ internal sealed class ProgramFiles : IDisposable
 
     public void Dispose()
     {
-        foreach (ReplicatedContent content in _contents.Values)
+        _heartbeat.Dispose();
+        foreach ((_, ReplicatedContent content) in _contents.Values)
         {
             content.Dispose();
         }
@@ -90,7 +102,7 @@ internal sealed class ProgramFiles : IDisposable
     {
         foreach (ProgramDatabase database in _databases)
         {
-            ReplicatedContent content = _contents[database.Name];
+            ReplicatedContent content = ContentOf(database);
             string path = database.RealPath;
             bool isChanged =
                 database.Exists
@@ -110,12 +122,14 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     /// <summary>Prepares the files for a run. No process may have them open.</summary>
-    /// <param name="databases">The databases of the run.</param>
+    /// <param name="databases">
+    /// The named databases of the run. Those that the tree has in replicated directories are rebuilt too.
+    /// </param>
     /// <param name="source">The replicated pages.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    /// <returns>Whether the application starts with an existing file that the log doesn't have yet.</returns>
+    /// <returns>The real paths of the files that were rebuilt from the replicated pages.</returns>
     /// <exception cref="IOException">A file can't be created or moved.</exception>
-    internal bool Make(IReadOnlyList<ProgramDatabase> databases, PageSource source, CancellationToken cancellation)
+    internal string[] Make(IReadOnlyList<ProgramDatabase> databases, PageSource source, CancellationToken cancellation)
     {
         lock (_gate)
         {
@@ -123,12 +137,18 @@ internal sealed class ProgramFiles : IDisposable
             _changed.RemoveAll(databases.Contains);
         }
 
-        bool hasUnreplicatedFile = false;
-        foreach (ProgramDatabase database in databases)
+        string[] replicated = [.. source.Databases.Select(static known => known.Name)];
+        IEnumerable<ProgramDatabase> discovered = replicated
+            .Except(_databases.Select(static database => database.Name), StringComparer.Ordinal)
+            .Select(Find)
+            .OfType<ProgramDatabase>();
+        List<string> rebuilt = [];
+        foreach (ProgramDatabase database in databases.Concat(discovered))
         {
-            if (source.Databases.Any(known => known.Name == database.Name))
+            if (replicated.Contains(database.Name, StringComparer.Ordinal))
             {
                 Replace(database, source, cancellation);
+                rebuilt.Add(database.RealPath);
                 continue;
             }
 
@@ -138,22 +158,55 @@ internal sealed class ProgramFiles : IDisposable
                 MoveAside(database);
             }
 
-            _contents[database.Name].BeginEmpty();
-            hasUnreplicatedFile |= database.Exists;
+            ContentOf(database).BeginEmpty();
         }
 
-        return hasUnreplicatedFile;
+        return [.. rebuilt];
     }
 
     /// <summary>Returns the observer that must see every commit of a database.</summary>
-    internal ICommitObserver ObserverOf(string name) => _contents[name];
+    /// <exception cref="IOException">This machine doesn't replicate the database.</exception>
+    internal ICommitObserver ObserverOf(string name) =>
+        ContentOf(Find(name) ?? throw new IOException($"The supervisor reported the unknown database {name}."));
+
+    /// <summary>Records that a database's file was replaced during the run, so that the next run keeps it.</summary>
+    internal void MarkForeign(string name)
+    {
+        if (Find(name) is { } database)
+        {
+            ContentOf(database).IsForeign = true;
+        }
+    }
+
+    /// <summary>
+    /// Deletes the local files of a database that the tree no longer has, if their contents were replicated. No run may
+    /// be in progress.
+    /// </summary>
+    /// <returns>False if the files must be kept, or were never a database.</returns>
+    internal bool TryDeleteReplicated(string name, CancellationToken cancellation)
+    {
+        if (Find(name) is not { } database || !File.Exists(RecordPathOf(name)))
+        {
+            return false;
+        }
+
+        string path = database.RealPath;
+        if (!ContentOf(database).Covers(path, ContentDigest.Compute(path, hashes: null, cancellation)))
+        {
+            return false;
+        }
+
+        Delete(path);
+        File.Delete(RecordPathOf(name));
+        return true;
+    }
 
     /// <summary>Ends a run. Call this after all of the run's processes have exited.</summary>
     internal void EndRun()
     {
-        foreach (ProgramDatabase database in _databases)
+        foreach ((ProgramDatabase database, ReplicatedContent content) in _contents.Values)
         {
-            _contents[database.Name].End(database.RealPath);
+            content.End(database.RealPath);
         }
     }
 
@@ -173,14 +226,53 @@ internal sealed class ProgramFiles : IDisposable
         + "To replace the cluster's database with this file, copy the file to the machine that runs the application, "
         + $"and run this command there: {SetAsideFiles.RestoreCommand(database.Path, "COPY")}";
 
+    private ProgramDatabase? Find(string name) =>
+        _databases.FirstOrDefault(database => database.Name == name)
+        ?? (Locate(name) is { } path ? new ProgramDatabase(name, path) : null);
+
+    private ReplicatedContent ContentOf(ProgramDatabase database) =>
+        _contents
+            .GetOrAdd(
+                database.Name,
+                static (name, state) =>
+                    (
+                        state.Database,
+                        new ReplicatedContent(state.Files.RecordPathOf(name), state.Files._boot)
+                        {
+                            Replicated = () => state.Files.MarkKnown(state.Database),
+                        }
+                    ),
+                (Files: this, Database: database)
+            )
+            .Content;
+
+    // The name of a database in a replicated directory is a path.
+    private string RecordPathOf(string name) =>
+        Path.Join(
+            _recordsPath,
+            name.Contains('/', StringComparison.Ordinal)
+                ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(name)))
+                : name
+        );
+
+    private void Touch()
+    {
+        foreach ((_, ReplicatedContent content) in _contents.Values)
+        {
+            content.Touch();
+        }
+    }
+
     private void Replace(ProgramDatabase database, PageSource source, CancellationToken cancellation)
     {
         string path = database.RealPath;
-        ReplicatedContent content = _contents[database.Name];
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        ReplicatedContent content = ContentOf(database);
         ulong? old = ContentDigest.Compute(path, hashes: null, cancellation);
         bool isHalfMoved = SetAsideFiles.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
+        source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
+        FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
+        DatabaseOwnership.CreateDirectory(Path.GetDirectoryName(path)!, ownership);
         if (!mustKeep)
         {
             // Delete the old file first, so that the disk doesn't need space for both files.
@@ -193,6 +285,7 @@ internal sealed class ProgramFiles : IDisposable
         try
         {
             source.MakeFile(database.Name, fresh, cancellation);
+            DatabaseOwnership.Apply(fresh, ownership);
             ulong replicated = content.Begin(fresh, cancellation);
             if (mustKeep && (isHalfMoved || old != replicated))
             {

@@ -242,15 +242,14 @@ internal sealed class ProgramRunner(
         bool mayHaveProcesses = false;
         try
         {
-            bool hasUnreplicatedFile = await MakeFilesAsync(run, runOptions.Databases, leading)
+            RunDatabases databases = await MakeFilesAsync(run, runOptions.Databases, leading)
                 ?? throw new OperationCanceledException("Another run has begun.");
             await using SupervisedProgram program = await SupervisedProgram.StartAsync(
                 runOptions,
                 run,
-                hasUnreplicatedFile,
+                databases,
                 pages,
                 Findings,
-                files.ObserverOf,
                 output,
                 logger
             );
@@ -269,16 +268,28 @@ internal sealed class ProgramRunner(
         }
     }
 
-    // Returns whether the application starts with an existing file that the log doesn't have yet, or null if the run is
-    // already over.
-    private async Task<bool?> MakeFilesAsync(
+    // Returns null if the run is already over.
+    private async Task<RunDatabases?> MakeFilesAsync(
         PageRun run,
         IReadOnlyList<ProgramDatabase> databases,
         CancellationToken leading
     )
     {
         using PageSource? source = await _writer.OpenSourceAsync(run, leading);
-        return source is null ? null : await Task.Run(() => files.Make(databases, source, leading), leading);
+        if (source is null)
+        {
+            return null;
+        }
+
+        PageStateMachine? replica = null;
+        await pages.VisitAsync(machine => replica = (PageStateMachine)machine, cancellation: leading);
+        return new RunDatabases(
+            replica!,
+            [.. databases.Select(static database => database.Name)],
+            await Task.Run(() => files.Make(databases, source, leading), leading),
+            files.ObserverOf,
+            files.MarkForeign
+        );
     }
 
     private void SetRunning(SupervisedProgram? program, RunCommands? commands)

@@ -22,7 +22,7 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
 {
     private const int RecordBytes = 32;
 
-    // After a power failure, the database's change time on disk can be this much later than the record's.
+    // After a crash or power failure, the database's change time on disk can be this much later than the record's.
     private static readonly TimeSpan WriteBackDelay = TimeSpan.FromSeconds(30);
 
     private readonly List<ulong> _hashes = [];
@@ -35,6 +35,11 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
 
     /// <summary>Whether there is a record. Version 0.2.0 wrote none.</summary>
     internal bool HasRecord => File.Exists(recordPath);
+
+    /// <summary>
+    /// Whether the supervisor found that the file was replaced. Only its digest can then show that it is replicated.
+    /// </summary>
+    internal bool IsForeign { get; set; }
 
     /// <summary>Called after the first commit of each run.</summary>
     internal Action? Replicated { get; init; }
@@ -118,12 +123,35 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
     /// <summary>Replaces the previous run's record with the current run's.</summary>
     internal void Save() => Write(boot.Id);
 
+    /// <summary>Records that the run is still in progress. Thread-safe.</summary>
+    internal void Touch()
+    {
+        try
+        {
+            if (_record is not null)
+            {
+                File.SetLastWriteTimeUtc(recordPath, TimeProvider.System.GetUtcNow().UtcDateTime);
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // At worst, the next start keeps a file unnecessarily.
+        }
+    }
+
     /// <summary>Ends the run. Call this after all of the run's processes have exited.</summary>
     internal void End(string path)
     {
         try
         {
-            if (_record is not null)
+            if (_record is not null && IsForeign)
+            {
+                // The file's times must not count as evidence after a restart of the node either.
+                _previous = _current;
+                Write(Guid.Empty);
+                File.SetLastWriteTimeUtc(recordPath, DateTime.UnixEpoch);
+            }
+            else if (_record is not null)
             {
                 // If the file contains the last commit, stop accepting the previous digest. From now on, a match would
                 // mean that the commit was undone outside of Graft.
@@ -136,6 +164,7 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
             // The record is left in the same state as after a crash.
         }
 
+        IsForeign = false;
         BeginEmpty();
     }
 
@@ -151,7 +180,30 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
 
         return digest == BinaryPrimitives.ReadUInt64LittleEndian(record)
             || digest == BinaryPrimitives.ReadUInt64LittleEndian(record.AsSpan(8))
-            || IsLeftByPowerFailure(path, new Guid(record.AsSpan(16)));
+            || IsLeftByPowerFailure(path, new Guid(record.AsSpan(16)))
+            || IsLeftInTransaction(path, wasInterrupted: record.AsSpan(16).ContainsAnyExcept((byte)0));
+    }
+
+    private static bool TryReadChangeTime(string file, out DateTimeOffset changed)
+    {
+        FileStatus status = default;
+        bool exists =
+            SupervisorCommand.UnsupportedReason is null
+            && Linux.TryExamine(Encoding.UTF8.GetBytes($"{file}\0"), isLink: false, out status);
+        changed = status.Changed;
+        return exists;
+    }
+
+    // A main file with a hot journal has no digest, and a rollback wouldn't restore its reused freelist pages. But if
+    // neither file has changed since the run, both contain only replicated and uncommitted data.
+    private bool IsLeftInTransaction(string path, bool wasInterrupted)
+    {
+        DateTimeOffset latest =
+            new DateTimeOffset(File.GetLastWriteTimeUtc(recordPath)) + (wasInterrupted ? WriteBackDelay : default);
+        return ContentDigest.HasHotJournal(path)
+            && Array.TrueForAll([path, path + "-journal"], file =>
+                TryReadChangeTime(file, out DateTimeOffset changed) && changed <= latest
+            );
     }
 
     // Neither the database nor the record is fsynced on each commit, so they may not match after a power failure. But
@@ -165,18 +217,16 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         }
 
         DateTimeOffset latest = new DateTimeOffset(File.GetLastWriteTimeUtc(recordPath)) + WriteBackDelay;
-        return IsUntouched(path) && IsUntouched(path + "-wal");
+        return IsUntouched(path)
+            && Array.TrueForAll([path + "-wal", path + "-journal"], file => !File.Exists(file) || IsUntouched(file));
 
         bool IsUntouched(string file) =>
-            SupervisorCommand.UnsupportedReason is null
-            && Linux.TryExamine(Encoding.UTF8.GetBytes($"{file}\0"), isLink: false, out FileStatus status)
-            && status.Changed <= latest
-            && status.Changed < boot.Started;
+            TryReadChangeTime(file, out DateTimeOffset changed) && changed <= latest && changed < boot.Started;
     }
 
     private bool HasLastCommit(string path)
     {
-        if (File.Exists(path + "-wal"))
+        if (!File.Exists(path) || File.Exists(path + "-wal"))
         {
             return false;
         }

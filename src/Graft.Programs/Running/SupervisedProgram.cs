@@ -12,6 +12,8 @@ namespace Graft.Programs;
 /// <summary>One run of the application on this machine, including the supervisor process.</summary>
 internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 {
+    private const int Protocol = 2;
+
     // The lease duration as a fraction of the election timeout. Allows for clock drift between machines, as Raft leases
     // do.
     private const double LeaseShare = 0.8;
@@ -50,8 +52,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         ILogger logger
     ) => (_options, _run, _group, _findings, _logger) = (options, run, group, findings, logger);
 
-    /// <summary>Returns the observer for the commits of the database with this name.</summary>
-    internal required Func<string, ICommitObserver> ObserverOf { get; init; }
+    internal required RunDatabases Databases { get; init; }
 
     /// <summary>Called as soon as clients must no longer reach the application.</summary>
     internal Action? Over { get; set; }
@@ -76,30 +77,26 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// <summary>Starts the supervisor, which starts the application after receiving the first lease.</summary>
     /// <param name="options">The application's options.</param>
     /// <param name="run">The run, which this node has begun.</param>
-    /// <param name="hasUnreplicatedFile">
-    /// Whether the application starts with an existing file that the log doesn't have yet.
-    /// </param>
+    /// <param name="databases">The databases of the run.</param>
     /// <param name="group">The page group, which this node leads.</param>
     /// <param name="findings">Collects warnings about the application's files for the operator.</param>
-    /// <param name="observerOf">Returns the observer for the commits of the database with this name.</param>
     /// <param name="output">Receives the application's output.</param>
     /// <param name="logger">The node's logger.</param>
     /// <exception cref="IOException">The supervisor could not be started.</exception>
     internal static async Task<SupervisedProgram> StartAsync(
         ProgramOptions options,
         PageRun run,
-        bool hasUnreplicatedFile,
+        RunDatabases databases,
         GraftGroup group,
         FileWarnings findings,
-        Func<string, ICommitObserver> observerOf,
         ProgramOutput output,
         ILogger logger
     )
     {
-        var program = new SupervisedProgram(options, run, group, findings, logger) { ObserverOf = observerOf };
+        var program = new SupervisedProgram(options, run, group, findings, logger) { Databases = databases };
         try
         {
-            await program.ConnectAsync(hasUnreplicatedFile, output);
+            await program.ConnectAsync(output);
             return program;
         }
         catch
@@ -120,7 +117,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     {
         await using CancellationTokenRegistration killed = leading.Register(Link.Kill);
         await using CancellationTokenRegistration stopped = stop.Register(() => Link.Stop(_options.StopTimeout));
-        Task leased = Task.WhenAll(KeepLeaseAsync(), EndWithLeaseAsync());
+        Task leased = Task.WhenAll(KeepLeaseAsync(), EndWithLeaseAsync(), ReportSwitchAsync());
         int? exitCode = null;
         try
         {
@@ -180,7 +177,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         _ended.Dispose();
     }
 
-    private async Task ConnectAsync(bool hasUnreplicatedFile, ProgramOutput output)
+    private async Task ConnectAsync(ProgramOutput output)
     {
         // Use a short path, because a Unix socket path is limited to 107 characters (unix(7)).
         DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-");
@@ -199,7 +196,11 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 $"{_run.Number}",
                 "--home",
                 _options.Home,
-                .. hasUnreplicatedFile ? (string[])["--whole"] : [],
+                "--protocol",
+                $"{Protocol}",
+                "--rules",
+                $"{Databases.Machine.Rules}",
+                .. Databases.Rebuilt.SelectMany(static file => (string[])["--replicated", file]),
                 .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
                 "--",
                 .. _options.Command,
@@ -252,87 +253,56 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 
     private async Task<int?> ServeAsync()
     {
-        CommitQueue[] queues = [];
-        Task<bool>[] running = [];
+        await using var commits = new CommitRouter(_run, Databases, Link, this, reason => Log.Refused(_logger, reason));
         int? exitCode = null;
-        try
+        while (await Link.ReceiveAsync() is { } message)
         {
-            while (await Link.ReceiveAsync() is { } message)
+            switch (message.Kind)
             {
-                switch (message.Kind)
-                {
-                    case SupervisorMessage.Hello:
-                        queues = [.. ReadPageSizes(message.Body.Span).Select(CreateQueue)];
-                        running = [.. queues.Select(queue => queue.RunAsync())];
-                        _started.TrySetResult();
-                        break;
-                    case SupervisorMessage.Pages or SupervisorMessage.Dropped:
-                        ValueTask taken;
-                        using (InlineWork.GatherInEvent())
-                        {
-                            taken = queues[message.Header.Database].AddAsync(message);
-                        }
-
-                        await taken;
-                        continue;
-                    case SupervisorMessage.Ended:
-                        exitCode = (int)message.Header.Number;
-                        break;
-                    case SupervisorMessage.Log:
-                        Microsoft.Extensions.Logging.LogLevel level = LevelOf(
-                            (SupervisorLogLevel)message.Header.Number
-                        );
-                        string line = message.Text;
-                        Log.Supervisor(_logger, level, line);
-                        break;
-                    case SupervisorMessage.Failed:
-                        Fail($"The application could not be run: {message.Text.TrimEnd('.')}.");
-                        break;
-                    case SupervisorMessage.Found:
-                        _findings.Add((int)message.Header.Number, message.Text);
-                        break;
-                }
-
-                message.Dispose();
+                case SupervisorMessage.Hello:
+                    CheckVersion(message.Body.Span);
+                    _started.TrySetResult();
+                    break;
+                case var kind when CommitRouter.Handles(kind):
+                    await commits.AddAsync(message);
+                    continue;
+                case SupervisorMessage.Ended:
+                    exitCode = (int)message.Header.Number;
+                    break;
+                case SupervisorMessage.Log:
+                    Microsoft.Extensions.Logging.LogLevel level = LevelOf((SupervisorLogLevel)message.Header.Number);
+                    string line = message.Text;
+                    Log.Supervisor(_logger, level, line);
+                    break;
+                case SupervisorMessage.Failed:
+                    Fail($"The application could not be run: {message.Text.TrimEnd('.')}.");
+                    break;
+                case SupervisorMessage.Found:
+                    _findings.Add((int)message.Header.Number, message.Text);
+                    break;
             }
-        }
-        finally
-        {
-            Array.ForEach(queues, static queue => queue.End());
-            await Task.WhenAll(running);
+
+            message.Dispose();
         }
 
         return exitCode;
     }
 
-    private CommitQueue CreateQueue(int pageSize, int index) =>
-        new(_run, _options.Databases[index].Name, pageSize, Link, ObserverOf(_options.Databases[index].Name))
-        {
-            Refused = reason => Log.Refused(_logger, reason),
-        };
-
-    // Layout of the handshake message: version, process id, database count; then, for each database, the page size,
-    // page count and length-prefixed path.
-    private static List<int> ReadPageSizes(ReadOnlySpan<byte> handshake)
+    private static void CheckVersion(ReadOnlySpan<byte> handshake)
     {
-        const int Version = 1;
-        int version = BinaryPrimitives.ReadInt32LittleEndian(handshake);
-        if (version != Version)
+        if (BinaryPrimitives.ReadInt32LittleEndian(handshake) is not Protocol and int version)
         {
             throw new IOException(
-                $"The supervisor uses protocol version {version}, but this node requires version {Version}."
+                $"The supervisor uses protocol version {version}, but this node requires version {Protocol}."
             );
         }
+    }
 
-        var sizes = new List<int>();
-        int at = 12;
-        for (int left = BinaryPrimitives.ReadInt32LittleEndian(handshake[8..]); left > 0; left--)
-        {
-            sizes.Add(BinaryPrimitives.ReadInt32LittleEndian(handshake[at..]));
-            at += 12 + BinaryPrimitives.ReadInt32LittleEndian(handshake[(at + 8)..]);
-        }
-
-        return sizes;
+    // In an upgraded cluster, the switch to the tree can happen during a run.
+    private async Task ReportSwitchAsync()
+    {
+        await Databases.Machine.WaitForTreeAsync(_ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Link.ReportRules(Databases.Machine.Rules);
     }
 
     // No other leader can be elected within an election timeout after a quorum has responded. By then the lease has

@@ -1,196 +1,158 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Tracks how the replicated copy of one database differs from the state that local SQLite processes see. The ledger
-/// receives observations and plans which pages to send, but performs no I/O.
+/// Tracks where the replicated copy of one database may differ from the local files. The ledger performs no I/O.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A commit is replicated to a majority before the application writes the commit's last page. If the writer dies in
-/// between, other SQLite processes continue without that commit and overwrite its frames. The supervisor is not
-/// notified, and so compares SQLite's shared memory with the last replicated commit. Until the commit is visible there,
-/// it is called <i>open</i>.
+/// The invariant: each page of the copy equals that page in the main file and the frames of <see cref="Base"/>, unless
+/// the page is <i>stale</i> or belongs to the open commit. Resending a page with its committed local contents is always
+/// correct, so a page is marked stale whenever there is doubt.
 /// </para>
 /// <para>
-/// While a commit is open, the copy can differ from this machine only in that commit's pages, because every other
-/// commit also passes through here. So when in doubt, those pages are resent with their local contents. That is correct
-/// whether or not the commit was abandoned.
-/// </para>
-/// <para>
-/// Writers outside the run are detected by their frames or by SQLite's commit counter. If an outside writer commits in
-/// the milliseconds after a commit was abandoned, the new commit can be mistaken for the abandoned one, and the copy
-/// then lacks the new commit's pages.
+/// A WAL commit is replicated before the application writes the commit's last page. If the writer dies in between,
+/// other SQLite processes continue without that commit. Until its fate is known, the commit is called <i>open</i>.
 /// </para>
 /// </remarks>
 internal sealed class CommitLedger
 {
-    // The state that the copy is known to share with this machine, apart from the open commit.
-    private WalState _common;
-    private Commit _open;
-    private PageNumbers _openPages = new();
-    private Commit _sent;
-    private PageNumbers _sentPages = new();
-    private uint _copyPages;
+    private readonly PageBitmap _openPages = new();
+    private uint _openFrame;
+    private FrameHeader _openHeader;
+    private ulong _openSalt;
 
-    // Whether a frame has been written since the open commit, and since the sent commit.
+    // Whether another transaction has written a frame since the open commit.
     private bool _isOpenFollowed;
-    private bool _isSentFollowed;
 
-    /// <param name="start">The state of the database before the application starts.</param>
-    /// <param name="isCopied">Whether the replicated copy has all of that state.</param>
-    internal CommitLedger(in WalState start, bool isCopied)
+    /// <summary>The page size of the copy, or 0 if there is no copy.</summary>
+    internal int PageSize { get; private set; }
+
+    /// <summary>The size of the copy, in pages.</summary>
+    internal uint Pages { get; private set; }
+
+    /// <summary>The frames that the copy is known to include, apart from the open commit.</summary>
+    internal WalState Base { get; private set; }
+
+    /// <summary>The stale pages of the copy. Pages past its end are always sent, and so aren't listed.</summary>
+    internal PageBitmap Stale { get; } = new();
+
+    /// <summary>Whether the copy may lack a change, or doesn't exist.</summary>
+    internal bool IsStale { get; private set; } = true;
+
+    internal bool HasOpenCommit => _openFrame != 0;
+
+    /// <summary>The last frame that the copy includes.</summary>
+    internal uint LastFrame => Math.Max(_openFrame, Base.Frames);
+
+    /// <summary>Whether a page of the copy must equal the local page.</summary>
+    internal bool IsCertain(uint page) => !Stale.Contains(page) && !_openPages.Contains(page);
+
+    /// <summary>Whether the copy includes frames of a WAL with a different salt.</summary>
+    internal bool DependsOnOtherWal(ulong salt) =>
+        (Base.Frames > 0 && Base.Salt != salt) || (HasOpenCommit && _openSalt != salt);
+
+    /// <summary>Whether a committed state ends with the open commit.</summary>
+    internal bool EndsWithOpenCommit(in WalState now) =>
+        HasOpenCommit
+        && now.Salt == _openSalt
+        && now.Frames == _openFrame
+        && (_openHeader.Checksum == 0 || now.Checksum == _openHeader.Checksum);
+
+    /// <summary>Marks a range of pages as stale, including both ends.</summary>
+    internal void MarkStale(long first, long last)
     {
-        IsCopied = isCopied;
-        _common = start;
-        _copyPages = start.Pages;
+        IsStale = true;
+        Stale.Add(Math.Max(1, first), Math.Min(last, Pages));
     }
 
-    /// <summary>Whether a replicated copy exists at all.</summary>
-    internal bool IsCopied { get; private set; }
-
-    internal bool HasOpenCommit => _open.Frame != 0;
-
-    /// <summary>The pages written by the open commit, which is replicated but not yet visible locally.</summary>
-    internal PageNumbers OpenPages => _openPages;
-
-    /// <summary>Compares the copy with the local state. Closes the open commit if it has become visible.</summary>
-    internal Difference Observe(in WalState now)
+    /// <summary>Marks the pages that overlap a range of the main file as stale. The end is exclusive.</summary>
+    internal void MarkBytesStale(long start, long end)
     {
-        if (!IsCopied)
-        {
-            return Difference.All;
-        }
-
-        if (HasOpenCommit && IsVisible(now))
-        {
-            _common = now;
-            _open = default;
-        }
-
-        if (now.HasFramesOf(_common))
-        {
-            // Take the new state, because SQLite may have recovered the shared memory and restarted the change counter.
-            _common = now;
-            return HasOpenCommit ? Difference.OpenCommit : Difference.None;
-        }
-
-        bool isSameLog = now.Salt == _common.Salt || (HasOpenCommit && _common.Frames == 0 && now.Salt == _open.Salt);
-        if (isSameLog && now.Frames > _common.Frames)
-        {
-            return HasOpenCommit ? Difference.OpenCommit | Difference.Frames : Difference.Frames;
-        }
-
-        // The WAL was reset, which does not change the database. The old WAL may or may not have contained the open
-        // commit.
-        uint changes = unchecked(now.Changes - _common.Changes);
-        if (now.Frames == 0 && HasOpenCommit && changes <= 1)
-        {
-            return Difference.OpenCommit;
-        }
-
-        if (now.Frames == 0 && !HasOpenCommit && changes == 0)
-        {
-            _common = now;
-            return Difference.None;
-        }
-
-        return Difference.All;
+        int pageSize = Math.Max(1, PageSize);
+        MarkStale((start / pageSize) + 1, ((end - 1) / pageSize) + 1);
     }
+
+    /// <summary>Decides the open commit, given a committed state that its writer can no longer change.</summary>
+    internal void CloseOpenCommit(in WalState now)
+    {
+        if (EndsWithOpenCommit(now))
+        {
+            Base = now;
+            ForgetOpenCommit();
+        }
+        else
+        {
+            DoubtOpenCommit();
+        }
+    }
+
+    /// <summary>Moves the base, after the caller has marked the pages of the frames in between as stale.</summary>
+    internal void MoveBase(in WalState now) => Base = now;
 
     /// <summary>
-    /// Plans which pages to send before the application may write the last page of a transaction. The writer holds
-    /// SQLite's write lock.
+    /// Records that the WAL's frames no longer count. The last checkpoint may have ignored the open commit, even if the
+    /// commit's frames were complete.
     /// </summary>
-    /// <param name="now">The committed state from which the writer started.</param>
-    /// <param name="frame">The frame of the last page.</param>
-    /// <param name="header">The header of that frame.</param>
-    /// <param name="salt">The salt in the WAL file. The shared memory may still have the previous one.</param>
-    internal CommitPlan PlanCommit(in WalState now, uint frame, in FrameHeader header, ulong salt)
+    internal void OnWalReset()
     {
-        _sent = new Commit(now, frame, header, salt);
-        _sentPages.Clear();
-        _isSentFollowed = false;
-        return Plan(now, Observe(now), frame, header.Commit);
+        if (Planted.OpenCommitKeptAtReset)
+        {
+            ForgetOpenCommit();
+        }
+
+        DoubtOpenCommit();
+        Base = default;
     }
 
-    /// <summary>
-    /// Plans which pages to send to make the copy match the local database. The caller must hold SQLite's write lock.
-    /// </summary>
-    internal CommitPlan PlanRepair(in WalState now)
+    /// <summary>Records that the copy now equals the main file and the frames of <see cref="Base"/>.</summary>
+    internal void OnReplicated(int pageSize, uint pages)
     {
-        _sent = new Commit(now, 0, new FrameHeader(0, now.Pages, 0, 0), 0);
-        _sentPages.Clear();
-        return Plan(now, Observe(now), now.Frames, now.Pages);
+        (PageSize, Pages, IsStale) = (pageSize, pages, false);
+        Stale.Clear();
+    }
+
+    /// <summary>Records that the copy also includes a transaction whose last page is about to be written.</summary>
+    internal void Open(ulong salt, uint frame, in FrameHeader header, PageBitmap pages)
+    {
+        (_openSalt, _openFrame, _openHeader, _isOpenFollowed) = (salt, frame, header, false);
+        _openPages.Add(pages);
     }
 
     /// <summary>Records that the application wrote a frame that is not the last of its transaction.</summary>
-    internal void OnFrameWritten() => _isOpenFollowed = _isSentFollowed = true;
-
-    /// <summary>Records a page written by the commit that is being sent.</summary>
-    internal void AddSentPage(uint page) => _sentPages.Add(page);
-
-    /// <summary>Records that the pages of the most recent plan have been replicated to a majority.</summary>
-    internal void OnReplicated()
-    {
-        IsCopied = true;
-        _open = Planted.OpenCommitForgotten ? default : _sent;
-        _isOpenFollowed = _isSentFollowed;
-        _common = _sent.Local;
-        _copyPages = _sent.Header.Commit;
-        (_openPages, _sentPages) = (_sentPages, _openPages);
-        _sentPages.Clear();
-    }
+    internal void OnFrameWritten() => _isOpenFollowed = true;
 
     /// <summary>
-    /// Returns whether this write repeats the open commit's last page. Before Linux 5.19, a signal interrupts the
+    /// Returns whether a write repeats the open commit's last page. Before Linux 5.19, a signal interrupts the
     /// suspended system call, and the application retries the call. If another frame was written since, the write
     /// belongs to a different transaction that ends with an identical frame header.
     /// </summary>
-    internal bool IsRepeated(in WalState now, uint frame, in FrameHeader header) =>
-        HasOpenCommit && !_isOpenFollowed && now.HasFramesOf(_common) && frame == _open.Frame && header == _open.Header;
+    internal bool IsRepeated(uint frame, in FrameHeader header) =>
+        HasOpenCommit && !_isOpenFollowed && frame == _openFrame && header == _openHeader;
 
-    /// <summary>
-    /// Returns whether this write only pads the WAL to a sector boundary. Some SQLite builds do that by repeating a
-    /// transaction's last page before the commit becomes visible. The padding frame then becomes part of the open
-    /// commit.
-    /// </summary>
-    /// <param name="now">The committed state.</param>
-    /// <param name="frame">The frame that the application is about to write.</param>
-    /// <param name="header">The header of that frame.</param>
-    /// <param name="before">
-    /// The header of the preceding frame. A later transaction would have overwritten that frame with a non-commit
-    /// frame.
-    /// </param>
-    internal bool TakePadding(in WalState now, uint frame, in FrameHeader header, in FrameHeader before)
+    /// <summary>Returns whether a frame directly follows the open commit, with the same page and size.</summary>
+    internal bool MayBePadding(uint frame, in FrameHeader header) =>
+        HasOpenCommit
+        && !_isOpenFollowed
+        && frame == _openFrame + 1
+        && (header.Page, header.Commit) == (_openHeader.Page, _openHeader.Commit);
+
+    /// <summary>Extends the open commit by a frame that repeats its last page.</summary>
+    internal void AddPadding(uint frame, in FrameHeader header) => (_openFrame, _openHeader) = (frame, header);
+
+    private void DoubtOpenCommit()
     {
-        if (
-            HasOpenCommit
-            && now.HasFramesOf(_common)
-            && frame == _open.Frame + 1
-            && before.Commit != 0
-            && (header.Page, header.Commit) == (_open.Header.Page, _open.Header.Commit)
-        )
+        if (HasOpenCommit && !Planted.OpenCommitForgotten)
         {
-            _open = _open with { Frame = frame, Header = header };
-            return true;
+            IsStale = true;
+            Stale.Add(_openPages);
         }
 
-        return false;
+        ForgetOpenCommit();
     }
 
-    private bool IsVisible(in WalState now) =>
-        now.Salt == _open.Salt
-        && now.Frames == _open.Frame
-        && (_open.Header.Checksum == 0 || now.Checksum == _open.Header.Checksum);
-
-    private CommitPlan Plan(in WalState now, Difference difference, uint frame, uint size)
+    private void ForgetOpenCommit()
     {
-        bool isAll = difference.HasFlag(Difference.All);
-        bool isReverted = !isAll && difference.HasFlag(Difference.OpenCommit);
-        uint first = difference.HasFlag(Difference.Frames) ? _common.Frames + 1 : now.Frames + 1;
-        uint missing = isReverted && _copyPages < now.Pages ? _copyPages + 1 : 0;
-        return new CommitPlan(now, isAll, isReverted, missing, first, frame, size);
+        _openFrame = 0;
+        _openPages.Clear();
     }
-
-    private readonly record struct Commit(WalState Local, uint Frame, FrameHeader Header, ulong Salt);
 }

@@ -2,63 +2,92 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// Keeps the replicated copy of one database equal to the state that local SQLite processes see. The guard suspends the
-/// last write of each commit until a majority has the pages, and reverts commits that the application abandoned.
-/// Single-threaded.
+/// call that completes a commit until a majority has the pages, reverts commits that the application abandoned, and
+/// detects changes from outside the run (docs/internals/database-files.md). Single-threaded.
 /// </summary>
-internal sealed class DatabaseGuard
+/// <remarks>
+/// One exchange with the node is in progress at a time. Meanwhile all calls that change a file wait in order, so the
+/// pages can be read from the files while they are sent.
+/// </remarks>
+internal sealed partial class DatabaseGuard
 {
-    private readonly byte _database;
+    private const int IdleMilliseconds = 2000;
+    private const int RetryMilliseconds = 1000;
+    private const int AuditStepBytes = 256 << 10;
+
+    private readonly GuardSettings _settings;
     private readonly IDatabaseFiles _files;
-    private readonly IHeldWrites _writes;
+    private readonly IHeldCalls _calls;
     private readonly INodeLink _node;
-    private readonly CommitLedger _ledger;
-    private readonly CommitPages _pages;
+    private readonly GuardReports _reports;
+    private readonly CommitLedger _ledger = new();
+    private readonly MainFile _main;
+    private readonly WalReader _wal;
+    private readonly WalTracker _tracker;
+    private readonly JournalTracker _journal;
+    private readonly PageSender _pages;
+    private readonly Checkpointer _checkpointer;
 
-    // The call of a process that has exited is removed only when dequeued. So the queue may hold several calls, of
-    // which only one is still suspended.
-    private readonly Queue<HeldWrite> _waiting = new(16);
+    // The call of a process that has exited is removed only when its turn comes.
+    private readonly Queue<HeldCall> _waiting = new(16);
 
-    private Step _step;
-    private HeldWrite _held;
-    private ulong _number;
-    private bool _isPartSent;
-    private bool _isLocked;
-    private bool _hasMajority = true;
-    private bool _isSeenOpen;
+    private Exchange _exchange;
+    private Conditions _conditions;
+    private byte[] _buffer = [];
+    private uint _audited;
+    private uint _backfilledAtAudit;
+    private long _copyAt;
+    private long _repairAt;
 
-    /// <param name="database">The database's index in the run.</param>
-    /// <param name="files">The database's local files.</param>
-    /// <param name="writes">The application's held system calls.</param>
-    /// <param name="node">The link that receives the commits.</param>
-    /// <param name="isCopied">Whether the majority has all pages. If not, they are sent first.</param>
-    internal DatabaseGuard(
-        byte database,
-        IDatabaseFiles files,
-        IHeldWrites writes,
-        INodeLink node,
-        bool isCopied = true
-    )
+    internal DatabaseGuard(GuardSettings settings, IDatabaseFiles files, IHeldCalls calls, INodeLink node)
     {
-        _database = database;
-        _files = files;
-        _writes = writes;
-        _node = node;
-        if (!files.TryReadState(out WalState start))
+        (_settings, _files, _calls, _node) = (settings, files, calls, node);
+        _reports = new GuardReports(settings, files.Path, calls, node);
+        _main = new MainFile(files);
+        _wal = new WalReader(files);
+        _tracker = new WalTracker(files, _wal, _ledger);
+        _journal = new JournalTracker(files, calls);
+        _pages = new PageSender(files, _wal, _ledger);
+        _checkpointer = new Checkpointer(files, _main, _wal, _ledger);
+        if (settings.IsReplicated && DatabaseHeader.Read(files) is { IsComplete: true } header && !_journal.IsHot())
         {
-            throw new InvalidOperationException(
-                "SQLite has not initialized the database's shared memory (the -shm file)."
-            );
+            _ledger.OnReplicated(header.PageSize, header.Pages);
         }
-
-        _ledger = new CommitLedger(start, isCopied);
-        _pages = new CommitPages(files, _ledger);
     }
 
-    private enum Step
+    private enum Purpose
     {
-        Idle,
-        Sending,
-        Deciding,
+        None,
+        WalCommit,
+        JournalCommit,
+        Repair,
+
+        /// <summary>An audit of all pages, whose failure ends the run.</summary>
+        FullAudit,
+
+        /// <summary>A step of the background audit, whose failure starts a full audit.</summary>
+        AuditStep,
+    }
+
+    [Flags]
+    private enum Conditions
+    {
+        None = 0,
+        NoMajority = 1,
+
+        /// <summary>
+        /// The files may have been modified from outside, so a full audit must precede the next call.
+        /// </summary>
+        Suspect = 2,
+
+        /// <summary>The last full audit read pages from the WAL, and so didn't check them in the main file.</summary>
+        AuditAtReset = 4,
+
+        /// <summary>The copy can't be repaired now, because the main file is empty or has a hot journal.</summary>
+        NothingToSend = 8,
+        Committed = 16,
+        RepairRefused = 32,
+        Copying = 64,
     }
 
     /// <summary>
@@ -66,7 +95,23 @@ internal sealed class DatabaseGuard
     /// difference.
     /// </summary>
     internal bool IsUnsettled =>
-        _step != Step.Idle || _ledger.HasOpenCommit || _isLocked || !_hasMajority || !_ledger.IsCopied;
+        !HasFailed
+        && (
+            !IsIdle
+            || _waiting.Count > 0
+            || Has(Conditions.NoMajority | Conditions.Suspect)
+            || (_ledger.HasOpenCommit && !_tracker.IsOpenCommitComplete)
+            || (_ledger.IsStale && !_journal.IsInTransaction && !Has(Conditions.NothingToSend))
+        );
+
+    /// <summary>Whether frames are being copied to the main file, one step per poll.</summary>
+    internal bool IsCopying => Has(Conditions.Copying);
+
+    /// <inheritdoc cref="GuardReports.HasFailed"/>
+    internal bool HasFailed => _reports.HasFailed;
+
+    /// <summary>Whether the cluster has a copy of the database.</summary>
+    internal bool IsReplicated => _ledger.Pages > 0;
 
     /// <summary>The number of commits replicated to the majority.</summary>
     internal long Commits { get; private set; }
@@ -76,225 +121,356 @@ internal sealed class DatabaseGuard
     /// </summary>
     internal long Repairs { get; private set; }
 
-    private bool IsRepair => _held.Id == 0;
+    /// <inheritdoc cref="GuardReports.Refused"/>
+    internal long Refused => _reports.Refused;
 
-    /// <summary>Records that the application wrote a page that is not the last of its transaction.</summary>
-    internal void OnFrameWritten() => _ledger.OnFrameWritten();
+    private bool IsIdle => _exchange.Purpose == Purpose.None;
 
-    /// <summary>Holds the application's write of a transaction's last page until the commit is decided.</summary>
-    internal void Hold(in HeldWrite write)
-    {
-        _waiting.Enqueue(write);
-        TakeNext();
-    }
+    /// <summary>Tells the node that the file is a database.</summary>
+    internal void Announce() => _reports.Announce(_ledger.PageSize, _main.Ownership);
 
     /// <summary>Sends pending parts. Call this when the node can accept messages again.</summary>
     internal void Send()
     {
-        while (_step == Step.Sending)
+        SendParts();
+        Advance();
+    }
+
+    /// <summary>Handles the node's decision. Returns false if this database isn't waiting for that number.</summary>
+    internal bool Decide(ulong number, bool isAccepted)
+    {
+        if (!_exchange.IsSent || number != _exchange.Number)
         {
-            if (!_node.TryReserve(PagesMessage.Length(_pages.Count, _files.PageSize), out Span<byte> body))
+            return false;
+        }
+
+        Exchange ended = _exchange;
+        _exchange = default;
+        switch (ended.Purpose)
+        {
+            case Purpose.WalCommit:
+                FinishWalCommit(ended, isAccepted);
+                break;
+            case Purpose.JournalCommit:
+                FinishJournalCommit(ended.Call, isAccepted);
+                break;
+            case Purpose.Repair when isAccepted:
+                Repairs += IsReplicated ? 1 : 0;
+                _ledger.OnReplicated(_pages.PageSize, _pages.Size);
+                break;
+            case Purpose.Repair:
+                Set(Conditions.RepairRefused, true);
+                break;
+            case Purpose.FullAudit when !isAccepted:
+                _reports.ReportForeign("no longer matches the replicated pages");
+                break;
+            case Purpose.AuditStep when !isAccepted:
+                Set(Conditions.Suspect, true);
+                break;
+        }
+
+        Advance();
+        return true;
+    }
+
+    /// <summary>Sets whether there is a majority. Without one, writers wait while readers continue.</summary>
+    internal void SetMajority(bool hasMajority)
+    {
+        Set(Conditions.NoMajority, !hasMajority);
+        _tracker.BlockWriters(!hasMajority);
+        Advance();
+    }
+
+    /// <summary>
+    /// Compares the copy with the local state and starts a repair if needed. Must be called every second, and every few
+    /// milliseconds while <see cref="IsUnsettled"/> is true.
+    /// </summary>
+    /// <param name="now">A monotonic time, in milliseconds.</param>
+    internal void Poll(long now)
+    {
+        // Another database's message may have drained the send buffer without this guard being notified.
+        Send();
+        _tracker.BlockWriters(Has(Conditions.NoMajority));
+        _copyAt = Has(Conditions.Committed) ? now + IdleMilliseconds : _copyAt;
+        _repairAt = Has(Conditions.RepairRefused) ? now + RetryMilliseconds : _repairAt;
+        Set(Conditions.Committed | Conditions.RepairRefused | Conditions.Copying, false);
+        if (!IsIdle || HasFailed)
+        {
+            return;
+        }
+
+        bool isKnown = _tracker.Observe();
+        if (_journal.IsInTransaction && !_journal.IsHot())
+        {
+            _reports.ReportForeign("lost its rollback journal during a transaction");
+        }
+
+        if (CheckFiles())
+        {
+            Announce();
+            if (isKnown && _ledger.IsStale)
+            {
+                BeginRepair(now);
+            }
+            else if (isKnown && _checkpointer.HasWork && now >= _copyAt)
+            {
+                Set(Conditions.Copying, _checkpointer.TryStep() && _checkpointer.HasWork);
+            }
+        }
+
+        Advance();
+    }
+
+    /// <summary>Compares the next pages with the node's copy, unless the database is busy.</summary>
+    /// <returns>True if the pass over the database is complete.</returns>
+    internal bool Audit()
+    {
+        if (_settings.IsOldNode || HasFailed || _audited >= _ledger.Pages)
+        {
+            _audited = 0;
+            return true;
+        }
+
+        if (IsIdle)
+        {
+            _tracker.Observe();
+            if (CheckFiles())
+            {
+                uint first = _audited + 1;
+                _audited = (uint)Math.Min(_ledger.Pages, _audited + (long)(AuditStepBytes / _ledger.PageSize));
+                _pages.SelectAudit(first, _audited, FindBackfilled());
+                Begin(Purpose.AuditStep);
+            }
+
+            Advance();
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Leaves the whole database in the main file, without a WAL, so that the file can be treated as an ordinary one.
+    /// </summary>
+    /// <returns>False if a process uses the database, or the main file isn't consistent.</returns>
+    internal bool TryCheckpoint()
+    {
+        // A step of the background audit has read its pages once it is sent.
+        bool isBusy = !IsIdle && !(_exchange is { Purpose: Purpose.AuditStep, IsSent: true });
+        if (isBusy || HasFailed || !_files.TryLock(SqliteLock.Database))
+        {
+            return false;
+        }
+
+        _tracker.Recover();
+        bool isDone = CheckFiles() && (!_journal.IsHot() || _files.Length(FileRole.Main) == 0) && TryFinishWal();
+        _files.Unlock(SqliteLock.Database);
+        return isDone;
+    }
+
+    /// <summary>
+    /// Deletes the application's WAL or journal next to a foreign main file, because SQLite would apply them to that
+    /// file. They contain nothing that the cluster lacks. Call this after all processes of the run have exited.
+    /// </summary>
+    internal void DiscardOwnSidecars()
+    {
+        if (!_reports.IsForeign)
+        {
+            return;
+        }
+
+        bool isOwnWal =
+            !_ledger.IsStale
+            && _wal.Load()
+            && !_ledger.DependsOnOtherWal(_wal.Salt)
+            && _wal.Recover(_ledger.Base).Frames <= _ledger.LastFrame;
+        if (isOwnWal)
+        {
+            _files.Delete(FileRole.Wal);
+        }
+
+        if (_journal.IsInTransaction && _journal.IsHot())
+        {
+            _files.Delete(FileRole.Journal);
+        }
+    }
+
+    private bool TryFinishWal()
+    {
+        bool isFinished = _checkpointer.TryFinish();
+        if (isFinished)
+        {
+            OnWalReset();
+        }
+
+        return isFinished;
+    }
+
+    private bool Has(Conditions any) => (_conditions & any) != Conditions.None;
+
+    private void Set(Conditions which, bool isSet) => _conditions = isSet ? _conditions | which : _conditions & ~which;
+
+    // Starts a due audit, and handles the waiting calls until one of them has to wait again.
+    private void Advance()
+    {
+        while (IsIdle && !HasFailed)
+        {
+            if (Has(Conditions.Suspect))
+            {
+                BeginFullAudit();
+            }
+            else if (_waiting.TryPeek(out HeldCall call) && (!_calls.IsHeld(call) || TryHandle(call)))
+            {
+                _waiting.Dequeue();
+            }
+            else if (!Has(Conditions.Suspect))
             {
                 return;
             }
+        }
+    }
 
+    // Returns false if the files may have been changed from outside.
+    private bool CheckFiles(bool mayHaveGrown = false)
+    {
+        MainFile.Change change = _main.Check(mayHaveGrown);
+        if (change == MainFile.Change.Replaced)
+        {
+            _reports.ReportForeign("is missing, or is no longer the same file");
+        }
+        else if (_files.IsWalLost)
+        {
+            _reports.ReportForeign("lost its write-ahead log while the application had it open");
+        }
+        else if (change == MainFile.Change.Modified || _tracker.HasLostFrames)
+        {
+            _tracker.HasLostFrames = false;
+            Set(Conditions.Suspect, true);
+        }
+
+        return !HasFailed && !Has(Conditions.Suspect);
+    }
+
+    private void BeginFullAudit()
+    {
+        _tracker.Observe();
+        _tracker.HasLostFrames = false;
+        _checkpointer.Forget();
+        _wal.ForgetIndex();
+        Set(Conditions.Suspect | Conditions.NothingToSend, false);
+        if (_settings.IsOldNode || !IsReplicated)
+        {
+            _ledger.MarkStale(1, uint.MaxValue);
+            return;
+        }
+
+        Set(Conditions.AuditAtReset, _ledger.Base.Frames > 0);
+        _backfilledAtAudit = FindBackfilled();
+        _pages.SelectAudit(1, _ledger.Pages, _backfilledAtAudit);
+        Begin(Purpose.FullAudit);
+    }
+
+    private uint FindBackfilled() =>
+        _ledger.Base.Frames > 0
+        && _wal.IsIndexLive
+        && _wal.TryReadIndex(out WalState now, out uint backfilled)
+        && now.Salt == _ledger.Base.Salt
+            ? backfilled
+            : 0;
+
+    private void BeginRepair(long now)
+    {
+        if (_journal.IsInTransaction || Has(Conditions.NoMajority) || now < _repairAt)
+        {
+            return;
+        }
+
+        var header = DatabaseHeader.Read(_files);
+        uint size = _ledger.Base.Frames > 0 ? _ledger.Base.Pages : header.Pages;
+        bool isValid = _ledger.Base.Frames > 0 ? header.PageSize == _wal.PageSize : header.IsComplete;
+        Set(Conditions.NothingToSend, !isValid || _journal.IsHot() || !CanSend(header.PageSize));
+        if (!Has(Conditions.NothingToSend))
+        {
+            _pages.SelectCommitted(header.PageSize, size);
+            Begin(Purpose.Repair);
+        }
+    }
+
+    private bool CanSend(int pageSize) => !_settings.IsOldNode || !IsReplicated || pageSize == _ledger.PageSize;
+
+    private void Begin(Purpose purpose, in HeldCall call = default, in FrameHeader header = default)
+    {
+        _reports.Announce(_pages.PageSize, _main.Ownership);
+        _exchange = new Exchange(purpose, _node.TakeNumber(), call, header);
+        SendParts();
+    }
+
+    private void SendParts()
+    {
+        bool isAudit = _exchange.Purpose is Purpose.FullAudit or Purpose.AuditStep;
+        while (!IsIdle && !_exchange.IsSent && !HasFailed && _node.TryReserve(_pages.Length, out Span<byte> body))
+        {
             _pages.Write(body);
-
-            // If the writer has exited, another one may have changed the frames while we read them.
-            if (_pages.IsLast && !IsRepair && !_writes.IsHeld(_held))
+            if (_pages.IsLast && !isAudit && !IsStillValid())
             {
                 Drop();
                 return;
             }
 
-            ushort flags = _pages.IsLast ? MessageHeader.Yes : (ushort)0;
-            _node.Send(new MessageHeader(body.Length, (byte)SupervisorMessage.Pages, _database, flags, _number));
-            _isPartSent = true;
-            if (_pages.IsLast)
-            {
-                _step = Step.Deciding;
-            }
-            else
+            int flags =
+                (_pages.IsLast ? MessageHeader.Yes : 0)
+                | (_pages.MayBeUnchanged && !_settings.IsOldNode ? PagesMessage.MayBeUnchanged : 0);
+            _node.Send(Header(isAudit ? SupervisorMessage.Audit : SupervisorMessage.Pages, body.Length, flags));
+            _exchange = _exchange with { HasParts = true, IsSent = _pages.IsLast };
+            if (!_pages.IsLast)
             {
                 _pages.Gather();
             }
         }
     }
 
-    /// <summary>
-    /// Handles the outcome of a commit. Returns false if the number is not this database's pending commit.
-    /// </summary>
-    internal bool Decide(ulong number, bool isCommitted)
+    // The queue doesn't hold back processes outside the run. Such a process may have changed the files while we read
+    // them, especially if the writer has exited.
+    private bool IsStillValid()
     {
-        if (_step != Step.Deciding || number != _number)
+        if (_exchange.Purpose != Purpose.Repair)
         {
-            return false;
+            return _calls.IsHeld(_exchange.Call) && CheckFiles();
         }
 
-        _step = Step.Idle;
-        if (IsRepair)
-        {
-            FinishRepair(isCommitted);
-        }
-        else if (isCommitted)
-        {
-            Commits++;
-            _ledger.OnReplicated();
-            _isSeenOpen = !_writes.Continue(_held);
-        }
-        else
-        {
-            _writes.Fail(_held);
-        }
-
-        TakeNext();
-        return true;
-    }
-
-    /// <summary>
-    /// Sets whether there is a majority. Without one, writers find the database locked, as if by another writer, while
-    /// readers continue.
-    /// </summary>
-    internal void SetMajority(bool hasMajority)
-    {
-        _hasMajority = hasMajority;
-        Poll();
-        TakeNext();
-    }
-
-    /// <summary>
-    /// Compares the copy with the local state and starts a repair if needed. Must be called periodically, and every few
-    /// milliseconds while <see cref="IsUnsettled"/> is true.
-    /// </summary>
-    internal void Poll()
-    {
-        // Another database's message may have drained the send buffer without this guard being notified.
-        Send();
-        if (_step != Step.Idle)
-        {
-            return;
-        }
-
-        if (!_files.TryReadState(out WalState now))
-        {
-            // A process died while writing the shared state. The next SQLite process recovers that state, and needs the
-            // write lock to do so.
-            Release();
-            return;
-        }
-
-        Difference difference = _ledger.Observe(now);
-
-        // A writer may have written the last page but not yet made the commit visible, and then still holds the write
-        // lock. Trying the lock immediately could disturb the next writer, so wait until the next poll before treating
-        // an open commit as abandoned.
-        bool needsRepair = difference != Difference.None && (difference != Difference.OpenCommit || _isSeenOpen);
-        _isSeenOpen = difference != Difference.None;
-        if ((needsRepair || !_hasMajority) && !_isLocked)
-        {
-            _isLocked = _files.TryLock();
-        }
-
-        if (_isLocked && _hasMajority)
-        {
-            Repair();
-        }
-    }
-
-    private void TakeNext()
-    {
-        while (_step == Step.Idle && _hasMajority && _waiting.TryDequeue(out HeldWrite write))
-        {
-            if (_writes.IsHeld(write))
-            {
-                Begin(write);
-            }
-        }
-    }
-
-    private void Begin(in HeldWrite write)
-    {
-        // The writer holds the write lock, so the state cannot change.
-        if (!_files.TryReadState(out WalState now))
-        {
-            _writes.Fail(write);
-            return;
-        }
-
-        _ledger.Observe(now);
-        FrameHeader header = _files.ReadHeader(write.Frame);
-        FrameHeader before = write.Frame > 1 ? _files.ReadHeader(write.Frame - 1) : default;
-        if (_ledger.IsRepeated(now, write.Frame, header) || _ledger.TakePadding(now, write.Frame, header, before))
-        {
-            _writes.Continue(write);
-            return;
-        }
-
-        if (!_writes.TryReadPage(write, _pages.HeldPage))
-        {
-            _writes.Fail(write);
-            return;
-        }
-
-        Start(write, _ledger.PlanCommit(now, write.Frame, header, _files.ReadSalt()));
-    }
-
-    private void Start(in HeldWrite write, in CommitPlan plan)
-    {
-        _held = write;
-        _number = _node.TakeNumber();
-        _isPartSent = false;
-        _step = Step.Sending;
-        _pages.Begin(plan, isHeld: !IsRepair);
-        _pages.Gather();
-        Send();
+        _tracker.Load();
+        return CheckFiles();
     }
 
     private void Drop()
     {
-        if (_isPartSent && _node.TryReserve(0, out _))
+        if (_exchange.HasParts)
         {
-            _node.Send(new MessageHeader(0, (byte)SupervisorMessage.Dropped, _database, 0, _number));
+            _node.Post(Header(SupervisorMessage.Dropped, 0, 0), []);
         }
 
-        _step = Step.Idle;
-        TakeNext();
+        // If the call is still held, it is handled again after the audit. The calls that are already waiting can't
+        // depend on it, because its process still holds SQLite's lock.
+        if (_exchange.Purpose != Purpose.Repair)
+        {
+            _waiting.Enqueue(_exchange.Call);
+        }
+
+        _exchange = default;
     }
 
-    // We hold the write lock, so the visible state cannot change.
-    private void Repair()
-    {
-        if (!_files.TryReadState(out WalState now) || _ledger.Observe(now) == Difference.None)
-        {
-            Release();
-        }
-        else
-        {
-            Start(default, _ledger.PlanRepair(now));
-        }
-    }
+    private MessageHeader Header(SupervisorMessage kind, int length, int flags) =>
+        new(length, (byte)kind, _settings.Position, (ushort)flags, _exchange.Number);
 
-    private void FinishRepair(bool isCommitted)
+    /// <summary>A series of messages that the node answers with one decision.</summary>
+    /// <param name="Purpose">What the pages are sent for.</param>
+    /// <param name="Number">The number that the decision refers to.</param>
+    /// <param name="Call">The call that completes the commit, if any.</param>
+    /// <param name="Header">The last frame's header, for a WAL commit.</param>
+    private readonly record struct Exchange(Purpose Purpose, ulong Number, HeldCall Call, FrameHeader Header)
     {
-        if (isCommitted)
-        {
-            Repairs += _ledger.IsCopied ? 1 : 0;
-            _ledger.OnReplicated();
-            _files.EraseFrame(_pages.Plan.Local.Frames + 1);
-        }
+        internal bool HasParts { get; init; }
 
-        if (_hasMajority)
-        {
-            Release();
-        }
-    }
-
-    private void Release()
-    {
-        if (_isLocked)
-        {
-            _files.Unlock();
-            _isLocked = false;
-        }
+        /// <summary>Whether the last part was sent.</summary>
+        internal bool IsSent { get; init; }
     }
 }

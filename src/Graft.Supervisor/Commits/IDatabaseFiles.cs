@@ -1,39 +1,48 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The local files of one database: the main file, the write-ahead log and the shared memory. Reads past the end of a
-/// file return zeros, because another process may truncate the WAL after the writer has exited.
+/// The local files of one database, and their locks. SQLite creates and deletes the sidecar files, so each operation
+/// applies to the sidecar that <see cref="Refresh"/> found last. A missing file behaves like an empty one.
 /// </summary>
 internal interface IDatabaseFiles
 {
-    int PageSize { get; }
+    /// <summary>The real path of the main file, for messages.</summary>
+    string Path { get; }
 
-    /// <summary>
-    /// Reads the committed state. Returns false if a SQLite process is writing it or died while doing so.
-    /// </summary>
-    bool TryReadState(out WalState state);
+    /// <summary>Whether <see cref="Refresh"/> found that a WAL was removed while the application had it open.</summary>
+    bool IsWalLost { get; }
 
-    /// <summary>Reads the salt from the WAL header.</summary>
-    ulong ReadSalt();
+    /// <summary>Looks up a sidecar by its path. Returns false if the file doesn't exist.</summary>
+    bool Refresh(FileRole role);
 
-    FrameHeader ReadHeader(uint frame);
+    /// <summary>Performs and completes the application's open of one of the files.</summary>
+    void Open(in HeldCall call);
 
-    void ReadFrame(uint frame, Span<byte> page);
+    /// <summary>Returns the stamp of the file at the main file's path, or the default value if there is none.</summary>
+    FileStamp ReadStamp(out FileOwnership ownership);
 
-    /// <summary>Reads a page from the main file.</summary>
-    void ReadPage(uint number, Span<byte> page);
+    long Length(FileRole role);
 
-    /// <summary>
-    /// Tries to acquire SQLite's write lock. While the lock is held, no process can commit, reset the WAL or recover
-    /// the WAL index.
-    /// </summary>
-    bool TryLock();
+    /// <summary>Fills the buffer, with zeros past the end of the file.</summary>
+    void Read(FileRole role, long offset, Span<byte> to);
 
-    void Unlock();
+    /// <summary>Writes all bytes. Returns 0 or an errno value.</summary>
+    int Write(FileRole role, long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>
-    /// Invalidates a frame, so that SQLite's recovery cannot resurrect the commit that starts there. Does nothing if
-    /// the frame is past the end of the WAL file.
-    /// </summary>
-    void EraseFrame(uint frame);
+    /// <summary>Sets the file's length. Returns 0 or an errno value.</summary>
+    int Truncate(FileRole role, long length);
+
+    /// <summary>Deletes a sidecar. Returns 0 or an errno value.</summary>
+    int Delete(FileRole role);
+
+    /// <summary>Returns the kind of lock that other processes hold on a range.</summary>
+    LockKind FindLock(SqliteLock range);
+
+    /// <summary>Returns whether the EXCLUSIVE lock is held, and not by a process other than the caller.</summary>
+    bool HasExclusiveLock(in HeldCall call);
+
+    /// <summary>Tries to acquire a write lock without waiting.</summary>
+    bool TryLock(SqliteLock range);
+
+    void Unlock(SqliteLock range);
 }

@@ -6,19 +6,22 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <remarks>
 /// A real path is absolute, and has neither symbolic links nor a null terminator. A signal can make the kernel repeat a
-/// call, so every method must tolerate the same call twice.
+/// call, so every method must tolerate the same call twice. A database's number is valid until the next search.
 /// </remarks>
 internal interface IGuardedDatabases
 {
     /// <summary>Whether <see cref="Poll"/> needs to run again within a few milliseconds.</summary>
     bool IsUnsettled { get; }
 
+    /// <summary>The time until <see cref="Poll"/> needs to run again, in milliseconds.</summary>
+    int PollMilliseconds { get; }
+
     /// <summary>Finds the database that an existing file belongs to.</summary>
     bool TryFind(FileIdentity file, out int database, out FileRole role);
 
     /// <summary>
     /// Finds the database whose file the application is about to open for writing. The file needn't exist. A file that
-    /// may become a database is added.
+    /// may become a database is added. With flags of 0, finds only the files of existing databases.
     /// </summary>
     bool TryFind(ReadOnlySpan<byte> realPath, int openFlags, out int database, out FileRole role);
 
@@ -39,6 +42,12 @@ internal interface IGuardedDatabases
 
     /// <summary>Performs periodic work. Called at least once a second.</summary>
     void Poll();
+
+    /// <summary>
+    /// Looks for database files that the run has put in place without opening them. Called once, when all processes
+    /// have exited, before <see cref="IsUnsettled"/> is checked.
+    /// </summary>
+    void OnProcessesExited();
 
     /// <summary>Sends pending messages. Called when the node can accept messages again.</summary>
     void Send();

@@ -13,4 +13,10 @@ internal interface INodeLink
 
     /// <summary>Sends the message whose body was written to the last reservation.</summary>
     void Send(in MessageHeader header);
+
+    /// <summary>Sends a message in order with the others, even if the buffer is full.</summary>
+    void Post(in MessageHeader header, ReadOnlySpan<byte> body);
+
+    /// <summary>Sends a line for the node's log.</summary>
+    void Log(LogLevel level, string line);
 }

@@ -1,327 +1,300 @@
-using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Graft.Supervisor;
 
-/// <summary>
-/// The three files of a database in WAL mode, as documented at https://sqlite.org/walformat.html. They stay open until
-/// the supervisor exits.
-/// </summary>
+/// <summary>The supervisor's own descriptors for the files of one database.</summary>
+/// <remarks>
+/// All locks are open file description locks (fcntl(2)). They conflict with SQLite's POSIX locks, and survive when this
+/// process closes another descriptor of the same file.
+/// </remarks>
 internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 {
-    private const int LogHeader = 32;
-    private const int StateSize = 48;
-    private const uint StateVersion = 3007000;
+    private const int GetLock = 36;
+    private const int SetLock = 37;
 
-    private readonly WalModeConnection _keeper;
-    private readonly int _main;
-    private readonly int _log;
-    private readonly int _shared;
-    private readonly byte* _state;
-    private readonly HashSet<FileIdentity> _pathParts = [];
+    // O_NOFOLLOW and O_NONBLOCK, in case something other than a regular file has taken a sidecar's place.
+    private const int OpenFlags = 0x20000 | Linux.DoNotWait | Linux.CloseOnExecute;
 
-    internal DatabaseFiles(string path)
+    // By role. The paths have null terminators.
+    private readonly byte[][] _paths;
+    private readonly int[] _descriptors = [-1, -1, -1, -1];
+    private readonly FileIdentity[] _identities = new FileIdentity[4];
+    private readonly IHeldCalls _calls;
+
+    /// <param name="realPath">The path of the main file.</param>
+    /// <param name="calls">Performs the application's opens.</param>
+    internal DatabaseFiles(ReadOnlySpan<byte> realPath, IHeldCalls calls)
     {
-        const int ReadWriteCreate = 0x42;
-        const int SharedMapping = 1;
-        const int Readable = 1;
-
-        Path = PhysicalPath.ResolveDirectory(path);
-
-        // SQLite creates its other files next to the symlink's target, not next to the symlink. Replacing any link
-        // or directory on the way would send the application's next connection to a file that isn't replicated.
-        path = PhysicalPath.Resolve(path, AddPathPart);
-
-        Span<byte> before = stackalloc byte[100];
-        Span<byte> after = stackalloc byte[100];
-        _main = Linux.Open(path, ReadWriteCreate);
-        Linux.Read(_main, before, 0);
-        bool hasLog = new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
-        _keeper = new WalModeConnection(path);
-        PageSize = _keeper.PageSize;
-        Linux.Read(_main, after, 0);
-        IsChanged = hasLog || !before.SequenceEqual(after);
-        _log = Linux.Open(path + "-wal", Linux.ReadWrite);
-        _shared = Linux.Open(path + "-shm", Linux.ReadWrite);
-        Main = Linux.Examine(_main).Identity;
-        Log = Linux.Examine(_log).Identity;
-        Shared = Linux.Examine(_shared).Identity;
-        IsReopenable = SetSharedLock(isLocked: true);
-        string? real = new FileInfo($"/proc/self/fd/{_main}").LinkTarget;
-        while ((real = System.IO.Path.GetDirectoryName(real)) is not null)
-        {
-            AddPathPart(real);
-        }
-
-        _state = (byte*)Linux.Call(SystemCall.Map, 0, 32768, Readable, SharedMapping, _shared);
-        if ((nint)_state == -1 || *(uint*)_state != StateVersion)
-        {
-            throw new IOException($"{path}-shm has an unsupported format or can't be memory-mapped.");
-        }
+        Path = Encoding.UTF8.GetString(realPath);
+        _calls = calls;
+        _paths =
+        [
+            [.. realPath, 0],
+            [.. realPath, .. "-wal\0"u8],
+            [.. realPath, .. "-shm\0"u8],
+            [.. realPath, .. "-journal\0"u8],
+        ];
     }
 
-    internal string Path { get; }
+    public string Path { get; }
 
-    public int PageSize { get; }
+    public bool IsWalLost { get; private set; }
 
-    /// <summary>
-    /// Whether opening the database in WAL mode modified the main file. That happens if the database is empty, uses
-    /// another journal mode, or has a leftover WAL that gets checkpointed.
-    /// </summary>
-    internal bool IsChanged { get; }
+    /// <summary>Called with the old and the new file of a role. The default identity stands for none.</summary>
+    internal Action<FileRole, FileIdentity, FileIdentity>? Rebound { get; set; }
 
-    internal FileIdentity Main { get; }
+    /// <summary>Returns whether a process of the run has a watched descriptor for a file.</summary>
+    internal Func<FileIdentity, bool>? IsOpenInRun { get; set; }
 
-    internal FileIdentity Log { get; }
+    internal FileIdentity Main => _identities[(int)FileRole.Main];
 
-    internal FileIdentity Shared { get; }
-
-    /// <summary>Whether the supervisor can close a descriptor of the main file without losing its lock.</summary>
-    private bool IsReopenable { get; }
-
-    public bool TryReadState(out WalState state)
-    {
-        byte* copy = stackalloc byte[2 * StateSize];
-        for (int attempt = 0; attempt < 100; attempt++)
-        {
-            // SQLite writes the second copy of the header first, so read them in the opposite order.
-            Buffer.MemoryCopy(_state, copy, StateSize, StateSize);
-            Thread.MemoryBarrier();
-            Buffer.MemoryCopy(_state + StateSize, copy + StateSize, StateSize, StateSize);
-            var first = new ReadOnlySpan<byte>(copy, StateSize);
-            if (first.SequenceEqual(new ReadOnlySpan<byte>(copy + StateSize, StateSize)) && first[12] != 0)
-            {
-                state = Parse(first);
-                return true;
-            }
-        }
-
-        state = default;
-        return false;
-    }
-
-    public ulong ReadSalt()
-    {
-        Span<byte> salt = stackalloc byte[8];
-        Linux.Read(_log, salt, 16);
-        return BinaryPrimitives.ReadUInt64BigEndian(salt);
-    }
-
-    public FrameHeader ReadHeader(uint frame)
-    {
-        Span<byte> header = stackalloc byte[FrameHeader.Size];
-        Linux.Read(_log, header, Offset(frame));
-        return FrameHeader.Read(header);
-    }
-
-    public void ReadFrame(uint frame, Span<byte> page) => Linux.Read(_log, page, Offset(frame) + FrameHeader.Size);
-
-    public void ReadPage(uint number, Span<byte> page) => Linux.Read(_main, page, (number - 1L) * PageSize);
-
-    public bool TryLock() => Lock(1);
-
-    public void Unlock() => Lock(2);
-
-    public void EraseFrame(uint frame)
-    {
-        if (Offset(frame) < Linux.Examine(_log).Length)
-        {
-            byte* zeros = stackalloc byte[FrameHeader.Size];
-            new Span<byte>(zeros, FrameHeader.Size).Clear();
-            if (Linux.Call(SystemCall.WriteAt, _log, (nint)zeros, FrameHeader.Size, (nint)Offset(frame)) < 0)
-            {
-                throw new IOException($"Could not write {Path}-wal: {Linux.Describe(Linux.Error)}.");
-            }
-        }
-    }
+    /// <summary>Whether another process holds a lock that only SQLite would take.</summary>
+    internal bool IsLockedBySqlite =>
+        Test(SqliteLock.Database) is { Kind: not LockKind.None, Start: >= 0x40000000, Length: > 0 and <= 512 };
 
     public void Dispose()
     {
-        // The SQLite connection needs the exclusive lock to delete the WAL.
-        SetSharedLock(isLocked: false);
-        _keeper.Dispose();
+        foreach (FileRole role in Enum.GetValues<FileRole>())
+        {
+            Bind(role, -1);
+        }
     }
 
     /// <summary>
-    /// Returns whether a file is the main file, the WAL or the shared memory. This process must not open those files
-    /// again; see <see cref="WalModeConnection"/>.
+    /// Looks up a file by its path. The main file is looked up only once, before its guard is created.
     /// </summary>
-    internal bool Has(FileIdentity file) => file == Main || file == Log || file == Shared;
-
-    /// <summary>
-    /// Returns whether truncating a file to this length would lose committed pages. Two truncations are legitimate: a
-    /// checkpoint truncates the main file to the database size that the checkpoint read, and truncates the WAL after a
-    /// reset.
-    /// </summary>
-    internal bool IsTooShort(FileIdentity file, ulong length)
+    /// <exception cref="IOException">The file exists, but can't be opened.</exception>
+    public bool Refresh(FileRole role)
     {
-        const ulong SharedMin = 32768;
-        if (!TryReadState(out WalState state))
+        byte[] path = _paths[(int)role];
+        bool exists = Linux.TryExamine(path, isLink: true, out FileStatus status) && status.Kind == FileKind.Regular;
+        FileIdentity known = _identities[(int)role];
+        if ((exists ? status.Identity : default) == known)
         {
-            return false;
+            return exists;
         }
 
-        return file == Main ? length == 0 || (length < (ulong)state.Pages * (ulong)PageSize && !IsInCheckpoint())
-            : file == Log ? state.Frames > 0 && length < (ulong)Offset(state.Frames + 1)
-            : file == Shared && length < SharedMin;
+        // The application's commits to the old WAL would no longer be recognized.
+        IsWalLost |= role == FileRole.Wal && known != default && IsOpenInRun?.Invoke(known) == true;
+        int file = exists ? OpenFile(path, Linux.ReadWrite) : -1;
+        file = exists && file < 0 ? OpenFile(path, 0) : file;
+        if (exists && file < 0 && Linux.Error != Linux.NoEntry)
+        {
+            throw new IOException(
+                $"Could not open {Encoding.UTF8.GetString(path.AsSpan(..^1))}: {Linux.Describe(Linux.Error)}."
+            );
+        }
+
+        Bind(role, file);
+        return file >= 0;
     }
 
-    /// <summary>
-    /// Whether a file is an ancestor directory of the database, or a link or directory through which the specified
-    /// path leads to it.
-    /// </summary>
-    internal bool IsOnPath(FileIdentity file) => _pathParts.Contains(file);
-
-    /// <summary>
-    /// Opens the main file or the WAL on behalf of the application. The caller closes the descriptor.
-    /// </summary>
-    /// <returns>
-    /// The descriptor, or -1 on failure. Always -1 for the WAL index (the -shm file), because closing that descriptor
-    /// would release the supervisor's locks.
-    /// </returns>
-    internal int Reopen(FileIdentity file, int flags)
+    public void Open(in HeldCall call)
     {
-        if (file == Shared || !IsReopenable)
+        if (!_calls.TryOpenWatched(call, _paths[(int)call.Role].AsSpan(..^1), out FileIdentity file))
         {
-            return -1;
+            return;
         }
 
-        byte* path = stackalloc byte[ProcessFolder.PathMax];
-        ProcessFolder.WritePath(
-            new Span<byte>(path, ProcessFolder.PathMax),
-            Environment.ProcessId,
-            "/fd/"u8,
-            file == Main ? _main : _log
-        );
-        return (int)Linux.Call(SystemCall.Open, (nint)path, flags | Linux.CloseOnExecute);
+        if (call.Role == FileRole.Main)
+        {
+            MakeWritable();
+            return;
+        }
+
+        Refresh(call.Role);
+        IsWalLost |= call.Role == FileRole.Wal && file != _identities[(int)FileRole.Wal];
     }
 
-    /// <summary>Whether the page of a WAL frame starts at this offset.</summary>
-    internal bool IsPageOffset(long offset) =>
-        offset >= LogHeader && (offset - LogHeader) % (PageSize + FrameHeader.Size) == FrameHeader.Size;
-
-    /// <summary>Classifies a write to the WAL.</summary>
-    /// <param name="offset">The file offset at which the write starts.</param>
-    /// <param name="length">The length of the write, in bytes.</param>
-    /// <param name="frame">The frame in which the write starts.</param>
-    internal WalWrite Classify(long offset, long length, out uint frame)
+    public FileStamp ReadStamp(out FileOwnership ownership)
     {
-        frame = 0;
-        long size = PageSize + FrameHeader.Size;
-        if (offset < LogHeader || offset / size >= uint.MaxValue)
-        {
-            return offset is >= 0 and < LogHeader && offset + length <= LogHeader
-                ? WalWrite.Harmless
-                : WalWrite.Unsupported;
-        }
-
-        frame = (uint)((offset - LogHeader) / size) + 1;
-        long start = (offset - LogHeader) % size;
-        if (start + length <= FrameHeader.Size)
-        {
-            return WalWrite.Harmless;
-        }
-
-        if (start < FrameHeader.Size || start + length > size)
-        {
-            return WalWrite.Unsupported;
-        }
-
-        FrameHeader header = ReadHeader(frame);
-        if (length == PageSize)
-        {
-            return header.Commit == 0 ? WalWrite.Page : WalWrite.Commit;
-        }
-
-        // SQLite splits a write only at the sector boundary where it syncs (walWriteToLog in wal.c). That boundary is
-        // always in the padding, which consists of copies of a commit frame that has already been replicated.
-        bool isPadding =
-            header.Commit != 0
-            && TryReadState(out WalState state)
-            && frame > state.Frames + 1
-            && ReadHeader(frame - 1) is var before
-            && (before.Page, before.Commit) == (header.Page, header.Commit);
-        return isPadding ? WalWrite.Harmless : WalWrite.Unsupported;
+        Linux.TryExamine(_paths[(int)FileRole.Main], isLink: true, out FileStatus status);
+        ownership = status.Ownership;
+        return status.Stamp;
     }
 
-    /// <summary>Whether another process holds SQLite's checkpoint lock.</summary>
-    internal bool IsInCheckpoint()
+    public long Length(FileRole role) => _descriptors[(int)role] is >= 0 and int file ? Linux.Examine(file).Length : 0;
+
+    public void Read(FileRole role, long offset, Span<byte> to)
     {
-        const int GetLock = 5;
-        const int CheckpointLock = 121;
-        const int Unlocked = 2;
-        var range = new Range
+        if (_descriptors[(int)role] is >= 0 and int file)
         {
-            Kind = 1,
-            Start = CheckpointLock,
-            Length = 1,
+            Linux.Read(file, to, offset);
+        }
+        else
+        {
+            to.Clear();
+        }
+    }
+
+    public int Write(FileRole role, long offset, ReadOnlySpan<byte> bytes)
+    {
+        fixed (byte* start = bytes)
+        {
+            for (nint done = 0; done < bytes.Length; )
+            {
+                nint written = Linux.Call(
+                    SystemCall.WriteAt,
+                    _descriptors[(int)role],
+                    (nint)start + done,
+                    bytes.Length - done,
+                    (nint)offset + done
+                );
+                if (written < 0 && Linux.Error != Linux.Interrupted)
+                {
+                    return Linux.Error;
+                }
+
+                done += Math.Max(0, written);
+            }
+        }
+
+        return 0;
+    }
+
+    public int Truncate(FileRole role, long length)
+    {
+        while (Linux.Call(SystemCall.FileTruncate, _descriptors[(int)role], (nint)length) != 0)
+        {
+            if (Linux.Error != Linux.Interrupted)
+            {
+                return Linux.Error;
+            }
+        }
+
+        return 0;
+    }
+
+    public int Delete(FileRole role)
+    {
+        fixed (byte* path = _paths[(int)role])
+        {
+            if (Linux.Call(SystemCall.Unlink, (nint)path) != 0)
+            {
+                return Linux.Error;
+            }
+        }
+
+        Bind(role, -1);
+        return 0;
+    }
+
+    public LockKind FindLock(SqliteLock range) => Test(range).Kind;
+
+    public bool HasExclusiveLock(in HeldCall call)
+    {
+        ByteRange held = Test(SqliteLock.Database);
+        if (held.Kind != LockKind.Write || held.Process <= 0 || held.Process == call.Process)
+        {
+            // An open file description lock belongs to no process.
+            return held.Kind == LockKind.Write;
+        }
+
+        Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
+        ProcessFolder.WritePath(path, held.Process, "/task/"u8, call.Process);
+        return Linux.TryExamine(path, isLink: false, out _);
+    }
+
+    public bool TryLock(SqliteLock range)
+    {
+        ByteRange wanted = Describe(range, LockKind.Write);
+        if (Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted)) == 0)
+        {
+            return true;
+        }
+
+        // A write lock requires a writable descriptor, but no one can be writing to a read-only file.
+        const int BadDescriptor = 9;
+        return range == SqliteLock.Database && Linux.Error == BadDescriptor && FindLock(range) == LockKind.None;
+    }
+
+    public void Unlock(SqliteLock range)
+    {
+        ByteRange wanted = Describe(range, LockKind.None);
+        Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted));
+    }
+
+    /// <summary>Returns whether the main file starts like a SQLite database.</summary>
+    internal bool HasHeader()
+    {
+        Span<byte> start = stackalloc byte[DatabaseHeader.Magic.Length];
+        Read(FileRole.Main, 0, start);
+        return start.SequenceEqual(DatabaseHeader.Magic);
+    }
+
+    // SHARED_FIRST and SHARED_SIZE are in SQLite's os.h, and the other offsets in https://sqlite.org/walformat.html.
+    private static ByteRange Describe(SqliteLock range, LockKind kind)
+    {
+        (long start, long length) = range switch
+        {
+            SqliteLock.Database => (0x40000002, 510),
+            SqliteLock.Writer => (120, 1),
+            SqliteLock.Checkpoint => (121, 1),
+            SqliteLock.Readers => (123, 5),
+            _ => (128, 1),
         };
-        return Linux.Call(SystemCall.FileControl, _shared, GetLock, (nint)(&range)) == 0 && range.Kind != Unlocked;
-    }
-
-    private void AddPathPart(string path)
-    {
-        if (Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus part))
-        {
-            _pathParts.Add(part.Identity);
-        }
-    }
-
-    // Without any commits in the WAL, the shared memory may have no database size. The main file's size then applies.
-    private WalState Parse(ReadOnlySpan<byte> from)
-    {
-        uint pages = BinaryPrimitives.ReadUInt32LittleEndian(from[20..]);
-        if (pages == 0)
-        {
-            pages = (uint)(Linux.Examine(_main).Length / PageSize);
-        }
-
-        ulong high = BinaryPrimitives.ReadUInt32LittleEndian(from[24..]);
-        return new WalState(
-            BinaryPrimitives.ReadUInt64BigEndian(from[32..]),
-            (high << 32) | BinaryPrimitives.ReadUInt32LittleEndian(from[28..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(from[16..]),
-            pages,
-            BinaryPrimitives.ReadUInt32LittleEndian(from[8..])
-        );
-    }
-
-    private long Offset(uint frame) => LogHeader + ((frame - 1L) * (PageSize + FrameHeader.Size));
-
-    private bool Lock(short kind)
-    {
-        const int SetLock = 6;
-        const int WriteLock = 120;
-        var range = new Range
+        return new ByteRange
         {
             Kind = kind,
-            Start = WriteLock,
-            Length = 1,
+            Start = start,
+            Length = length,
         };
-        return Linux.Call(SystemCall.FileControl, _shared, SetLock, (nint)(&range)) == 0;
     }
 
-    // Sets SQLite's SHARED lock on the main file, which keeps the database in WAL mode (SHARED_FIRST and SHARED_SIZE in
-    // SQLite's os.h). Unlike the lock of WalModeConnection, this lock belongs to the open file description, so it
-    // survives when a descriptor from Reopen is closed.
-    private bool SetSharedLock(bool isLocked)
+    private static int OpenFile(byte[] path, int access)
     {
-        const int SetDescriptionLock = 37;
-        var range = new Range
+        fixed (byte* text = path)
         {
-            Kind = isLocked ? (short)0 : (short)2,
-            Start = 0x40000002,
-            Length = 510,
-        };
-        return Linux.Call(SystemCall.FileControl, _main, SetDescriptionLock, (nint)(&range)) == 0;
+            return (int)Linux.Call(SystemCall.Open, (nint)text, access | OpenFlags);
+        }
+    }
+
+    private int DescriptorOf(SqliteLock range) =>
+        _descriptors[(int)(range == SqliteLock.Database ? FileRole.Main : FileRole.Shared)];
+
+    private ByteRange Test(SqliteLock range)
+    {
+        ByteRange found = Describe(range, LockKind.Write);
+        return Linux.Call(SystemCall.FileControl, DescriptorOf(range), GetLock, (nint)(&found)) == 0
+            ? found
+            : new ByteRange { Kind = LockKind.None };
+    }
+
+    // The main file may have been read-only when we opened it.
+    private void MakeWritable()
+    {
+        const int GetFlags = 3;
+        int known = _descriptors[(int)FileRole.Main];
+        if (
+            (Linux.Call(SystemCall.FileControl, known, GetFlags) & Linux.ReadWrite) == 0
+            && OpenFile(_paths[(int)FileRole.Main], Linux.ReadWrite) is >= 0 and int file
+        )
+        {
+            bool isSame = Linux.Examine(file).Identity == Main;
+            _descriptors[(int)FileRole.Main] = isSame ? file : known;
+            Linux.Call(SystemCall.Close, isSame ? known : file);
+        }
+    }
+
+    private void Bind(FileRole role, int file)
+    {
+        FileIdentity old = _identities[(int)role];
+        if (_descriptors[(int)role] >= 0)
+        {
+            Linux.Call(SystemCall.Close, _descriptors[(int)role]);
+        }
+
+        _descriptors[(int)role] = file;
+        _identities[(int)role] = file >= 0 ? Linux.Examine(file).Identity : default;
+        Rebound?.Invoke(role, old, _identities[(int)role]);
     }
 
     // The kernel's struct flock.
     [StructLayout(LayoutKind.Sequential)]
-    private struct Range
+    private struct ByteRange
     {
-        internal short Kind;
+        internal LockKind Kind;
         internal short From;
         internal long Start;
         internal long Length;

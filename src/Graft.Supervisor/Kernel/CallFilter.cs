@@ -4,30 +4,31 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// The seccomp filter for the application and its child processes. The filter forwards to the supervisor the system
-/// calls that can write to or replace a database file. docs/internals/supervisor.md lists them.
+/// calls that can write to a database, or create or remove a file. docs/internals/supervisor.md lists them.
 /// </summary>
 internal sealed unsafe class CallFilter
 {
-    // Constants from seccomp(2) and the layout of struct seccomp_data, plus the offset of the first page in a WAL file.
+    // Constants from seccomp(2) and the layout of struct seccomp_data.
     private const uint Allow = 0x7FFF0000;
     private const uint Notify = 0x7FC00000;
     private const uint Fail = 0x00050000;
-    private const uint ArchitectureX64 = 0xC000003E;
     private const uint NumbersOfX32 = 0x40000000;
 
     private const int NumberOffset = 0;
     private const int ArchitectureOffset = 4;
-    private const int FirstPage = 32 + FrameHeader.Size;
 
     private readonly List<Instruction> _code = [];
 
-    /// <param name="pageSizes">The page sizes of the databases.</param>
-    internal CallFilter(IEnumerable<int> pageSizes)
+    /// <param name="spawnPath">
+    /// The address of the path with which the supervisor starts processes. Only an <c>execve</c> with this address is
+    /// intercepted, so that the new process can be traced from its first instruction.
+    /// </param>
+    internal CallFilter(ulong spawnPath)
     {
         // 32-bit programs use different system call numbers. Intercept them so that the supervisor can log that they
         // are unsupported.
         Load(ArchitectureOffset);
-        Unless(ArchitectureX64, Notify);
+        Unless(Notification.ArchitectureX64, Notify);
         Load(NumberOffset);
         Add(Code.JumpIfAtLeast, NumbersOfX32, 0, 1);
         Return(Fail | Linux.NoSystemCall);
@@ -46,11 +47,10 @@ internal sealed unsafe class CallFilter
             If((uint)call, Fail | Linux.NoSystemCall);
         }
 
-        uint[] sizes = [.. pageSizes.Distinct().Select(size => (uint)size)];
-        For(SystemCall.Write, () => AddWrite(sizes));
-        For(SystemCall.WriteAt, () => AddWriteAt(sizes, isVector: false));
-        For(SystemCall.WriteVectorAt, () => AddWriteAt(sizes, isVector: true));
-        For(SystemCall.WriteVectorAt2, () => AddWriteAt(sizes, isVector: true));
+        For(SystemCall.Write, AddWrite);
+        For(SystemCall.WriteAt, AddWrite);
+        For(SystemCall.Execute, () => AddExecute(spawnPath));
+        For(SystemCall.ProcessControl, AddProcessControl);
         For(SystemCall.Map, AddMap);
         For(SystemCall.Control, AddControl);
         For(SystemCall.FileControl, AddFileControl);
@@ -61,6 +61,8 @@ internal sealed unsafe class CallFilter
         (SystemCall Call, int Descriptor)[] ifWatched =
         [
             (SystemCall.WriteVector, 0),
+            (SystemCall.WriteVectorAt, 0),
+            (SystemCall.WriteVectorAt2, 0),
             (SystemCall.SendFile, 0),
             (SystemCall.Splice, 2),
             (SystemCall.CopyFileRange, 2),
@@ -81,6 +83,7 @@ internal sealed unsafe class CallFilter
             SystemCall.FileTruncate,
             SystemCall.Unlink,
             SystemCall.UnlinkAt,
+            SystemCall.RemoveDirectory,
             SystemCall.Rename,
             SystemCall.RenameAt,
             SystemCall.RenameAt2,
@@ -101,17 +104,39 @@ internal sealed unsafe class CallFilter
     {
         Return = 0x06,
         LoadWord = 0x20,
-        And = 0x54,
-        LoadStored = 0x60,
-        Store = 0x02,
-        Subtract = 0x14,
-        Divide = 0x34,
-        Multiply = 0x24,
-        CopyToIndex = 0x07,
         JumpIfEqual = 0x15,
-        JumpIfEqualIndex = 0x1D,
         JumpIfAtLeast = 0x35,
         JumpIfSet = 0x45,
+    }
+
+    /// <summary>Returns whether the filter intercepts a call, by interpreting the filter's program.</summary>
+    internal bool Notifies(in Notification call)
+    {
+        // The filter's input, struct seccomp_data, starts at the call's number.
+        const int DataOffset = 16;
+        ReadOnlySpan<byte> data = MemoryMarshal.AsBytes(new ReadOnlySpan<Notification>(in call))[DataOffset..];
+        uint word = 0;
+        for (int next = 0; ; next++)
+        {
+            Instruction instruction = _code[next];
+            switch ((Code)instruction.Code)
+            {
+                case Code.Return:
+                    return instruction.Value == Notify;
+                case Code.LoadWord:
+                    word = BitConverter.ToUInt32(data[(int)instruction.Value..]);
+                    break;
+                case Code.JumpIfEqual:
+                    next += word == instruction.Value ? instruction.Yes : instruction.No;
+                    break;
+                case Code.JumpIfAtLeast:
+                    next += word >= instruction.Value ? instruction.Yes : instruction.No;
+                    break;
+                case Code.JumpIfSet:
+                    next += (word & instruction.Value) != 0 ? instruction.Yes : instruction.No;
+                    break;
+            }
+        }
     }
 
     /// <summary>
@@ -150,76 +175,40 @@ internal sealed unsafe class CallFilter
                 : throw new IOException(
                     "Could not install the seccomp filter that intercepts the application's writes: "
                         + $"{Linux.Describe(Linux.Error)}. "
-                        + "graft run requires Linux 5.5 or later, and a container must allow seccomp user "
+                        + "graft run requires Linux 5.9 or later, and a container must allow seccomp user "
                         + "notifications."
                 );
         }
     }
 
-    // write(2) has no offset argument. On a descriptor outside WatchedDescriptors, intercept the call if the length
-    // equals a page size.
-    private void AddWrite(uint[] pageSizes)
+    // Most of SQLite's writes commit nothing: WAL frame headers, and the page numbers and checksums of a journal.
+    private void AddWrite()
     {
-        AllowFrameHeader();
-        NotifyIfWatched(0);
+        const uint JournalField = 4;
         LoadArgument(2);
-        foreach (uint pageSize in pageSizes)
-        {
-            If(pageSize, Notify);
-        }
-
-        Return(Allow);
+        If(FrameHeader.Size, Allow);
+        If(JournalField, Allow);
+        AddIfWatched(0);
     }
 
-    // On a descriptor outside WatchedDescriptors, intercept the call if the offset is that of a WAL page and the length
-    // equals the page size. The length of a vectored write is in the application's memory, which the filter can't read,
-    // so only the offset is checked. Frame n of the WAL begins at 32 + (n - 1) * (24 + page size), and the page starts
-    // 24 bytes later.
-    private void AddWriteAt(uint[] pageSizes, bool isVector)
+    private void AddExecute(ulong spawnPath)
     {
-        if (!isVector)
-        {
-            AllowFrameHeader();
-        }
-
-        NotifyIfWatched(0);
-        foreach (uint pageSize in pageSizes)
-        {
-            if (isVector)
-            {
-                NotifyIfPageOffset(pageSize);
-            }
-            else
-            {
-                LoadArgument(2);
-                When(pageSize, () => NotifyIfPageOffset(pageSize));
-            }
-        }
-
-        Return(Allow);
-    }
-
-    // The filter computes with 32 bits, so the supervisor checks offsets beyond 4 GiB.
-    private void NotifyIfPageOffset(uint pageSize)
-    {
-        LoadArgument(3, isHigh: true);
-        Unless(0, Notify);
-        LoadArgument(3);
-        Add(Code.Subtract, FirstPage);
-        Add(Code.Store, 0);
-        Add(Code.Divide, pageSize + FrameHeader.Size);
-        Add(Code.Multiply, pageSize + FrameHeader.Size);
-        Add(Code.CopyToIndex, 0);
-        Add(Code.LoadStored, 0);
-        Add(Code.JumpIfEqualIndex, 0, 0, 1);
+        LoadArgument(0);
+        Unless(unchecked((uint)spawnPath), Allow);
+        LoadArgument(0, isHigh: true);
+        Unless((uint)(spawnPath >> 32), Allow);
         Return(Notify);
     }
 
-    // Half of SQLite's writes are frame headers, which commit nothing without their page.
-    private void AllowFrameHeader()
+    // Intercepts prctl(PR_SET_DUMPABLE, 0), after which only a privileged supervisor could inspect the process.
+    private void AddProcessControl()
     {
-        LoadArgument(2);
-        If(FrameHeader.Size, Allow);
+        const uint SetDumpable = 4;
+        LoadArgument(0);
+        Unless(SetDumpable, Allow);
+        LoadArgument(1);
+        Unless(0, Allow);
+        Return(Notify);
     }
 
     private void AddMap()
@@ -261,10 +250,8 @@ internal sealed unsafe class CallFilter
     private void AddOpen(int flags, uint action)
     {
         LoadArgument(flags);
-        AllowUnlessFlag(Linux.Truncate | Linux.WriteOnly | Linux.ReadWrite);
-        Add(Code.And, Linux.CreateNew);
-        Unless(Linux.CreateNew, action);
-        Return(Allow);
+        AllowUnlessFlag(Linux.Truncate | Linux.WriteOnly | Linux.ReadWrite | Linux.Create);
+        Return(action);
     }
 
     private void AddIfWatched(int descriptor)
@@ -276,8 +263,12 @@ internal sealed unsafe class CallFilter
     private void NotifyIfWatched(int descriptor)
     {
         LoadArgument(descriptor);
-        Add(Code.And, ~(uint)(WatchedDescriptors.Count - 1));
-        If(WatchedDescriptors.First, Notify);
+        foreach ((int first, int count) in WatchedDescriptors.Ranges)
+        {
+            Add(Code.JumpIfAtLeast, (uint)first, 0, 2);
+            Add(Code.JumpIfAtLeast, (uint)(first + count), 1, 0);
+            Return(Notify);
+        }
     }
 
     private void AllowUnlessFlag(uint flags)

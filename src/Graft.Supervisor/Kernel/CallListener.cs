@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor;
 
 /// <summary>Receives and responds to the system calls that the seccomp filter intercepts.</summary>
-internal sealed unsafe class CallListener : IHeldWrites
+internal sealed unsafe class CallListener
 {
     private static readonly nint Receive = unchecked((nint)0xC0502100);
     private static readonly nint Send = unchecked((nint)0xC0182101);
     private static readonly nint IsValid = unchecked((nint)0x40082102);
     private static readonly nint SetFlags = unchecked((nint)0x40082104);
-    private static readonly nint AddDescriptor = unchecked((nint)0x40182103);
+    private static readonly nint Add = unchecked((nint)0x40182103);
     private const uint ContinueFlag = 1;
 
     // IOV_MAX of Linux.
@@ -45,36 +45,46 @@ internal sealed unsafe class CallListener : IHeldWrites
     /// <summary>Completes the call without executing it, with the given error, or with success if that is 0.</summary>
     internal bool Finish(ulong id, int error) => Respond(new Response { Id = id, Error = -error });
 
+    /// <summary>Completes the call without executing it, with a return value.</summary>
+    internal bool Return(ulong id, long value) => Respond(new Response { Id = id, Value = value });
+
+    /// <summary>Returns whether the call is still suspended.</summary>
+    internal bool IsHeld(ulong id) => Control(IsValid, &id);
+
     /// <summary>
-    /// Completes a call that opens a file by returning a duplicate of one of the supervisor's descriptors. Returns
-    /// false on failure, and always before Linux 5.9 (SECCOMP_IOCTL_NOTIF_ADDFD in seccomp_unotify(2)).
+    /// Gives the caller a duplicate of one of the supervisor's descriptors (SECCOMP_IOCTL_NOTIF_ADDFD in
+    /// seccomp_unotify(2)). Returns 0 or an errno value. After an error, the call still needs a response.
     /// </summary>
     /// <param name="id">The call.</param>
     /// <param name="source">The supervisor's descriptor.</param>
     /// <param name="target">The descriptor number that the caller gets, or 0 for the lowest free number.</param>
     /// <param name="openFlags">The flags of the call.</param>
-    internal bool TryReturnDescriptor(ulong id, int source, int target, int openFlags)
+    /// <param name="isResponse">Whether to complete the call too, with the new descriptor as its result.</param>
+    internal int AddDescriptor(ulong id, int source, int target, int openFlags, bool isResponse)
     {
         const uint UseTarget = 1;
         const uint AndRespond = 2;
         var request = new DescriptorRequest
         {
             Id = id,
-            Flags = AndRespond | (target == 0 ? 0 : UseTarget),
+            Flags = (isResponse ? AndRespond : 0) | (target == 0 ? 0 : UseTarget),
             Source = source,
             Target = target,
             TargetFlags = openFlags & Linux.CloseOnExecute,
         };
         nint added = AddWithSignalsBlocked(&request, out int error);
-        if (added >= 0 || error != Linux.Invalid)
+        if (added < 0 && error == Linux.Invalid && isResponse)
         {
-            return added >= 0;
+            // Before Linux 5.14 the response is a second step.
+            request.Flags &= ~AndRespond;
+            added = AddWithSignalsBlocked(&request, out error);
+            if (added >= 0)
+            {
+                Return(id, added);
+            }
         }
 
-        // Before Linux 5.14 the response is a second step.
-        request.Flags &= ~AndRespond;
-        added = AddWithSignalsBlocked(&request, out _);
-        return added >= 0 && Respond(new Response { Id = id, Value = added });
+        return added >= 0 ? 0 : error;
     }
 
     /// <summary>The total length of an <c>iovec</c> array in a process, or -1 if the array is invalid.</summary>
@@ -99,29 +109,14 @@ internal sealed unsafe class CallListener : IHeldWrites
         return length;
     }
 
-    public bool IsHeld(in HeldWrite write)
+    /// <summary>Fills a buffer from an <c>iovec</c> array in a process.</summary>
+    internal bool TryGather(int process, ulong address, int count, Span<byte> to)
     {
-        ulong id = write.Id;
-        return Linux.Call(SystemCall.Control, File, IsValid, (nint)(&id)) == 0;
-    }
-
-    public bool TryReadPage(in HeldWrite write, Span<byte> page)
-    {
-        if (write.Vectors == 0)
-        {
-            return TryReadMemory(write.Process, write.Address, page);
-        }
-
         fixed (IoVector* remote = _vectors)
         {
-            return TryReadVectors(write.Process, write.Address, write.Vectors)
-                && TryGather(write.Process, remote, write.Vectors, page);
+            return TryReadVectors(process, address, count) && TryGather(process, remote, count, to);
         }
     }
-
-    public bool Continue(in HeldWrite write) => Continue(write.Id);
-
-    public void Fail(in HeldWrite write) => Finish(write.Id, Linux.InputOutput);
 
     internal static bool TryReadMemory(int process, ulong address, Span<byte> to)
     {
@@ -147,7 +142,7 @@ internal sealed unsafe class CallListener : IHeldWrites
         ulong all = ulong.MaxValue;
         ulong before = 0;
         Linux.Call(SystemCall.SignalMask, SetMask, (nint)(&all), (nint)(&before), sizeof(ulong));
-        nint added = Linux.Call(SystemCall.Control, File, AddDescriptor, (nint)request);
+        nint added = Linux.Call(SystemCall.Control, File, Add, (nint)request);
         error = Linux.Error;
         Linux.Call(SystemCall.SignalMask, SetMask, (nint)(&before), 0, sizeof(ulong));
         return added;
@@ -157,7 +152,18 @@ internal sealed unsafe class CallListener : IHeldWrites
         count is >= 0 and <= VectorsMax
         && TryReadMemory(process, address, MemoryMarshal.AsBytes(_vectors.AsSpan(0, count)));
 
-    private bool Respond(Response response) => Linux.Call(SystemCall.Control, File, Send, (nint)(&response)) == 0;
+    private bool Respond(Response response) => Control(Send, &response);
+
+    // The kernel acquires the filter's mutex interruptibly. A lost response would suspend the caller forever.
+    private bool Control(nint request, void* argument)
+    {
+        nint result;
+        do
+        {
+            result = Linux.Call(SystemCall.Control, File, request, (nint)argument);
+        } while (result < 0 && Linux.Error == Linux.Interrupted);
+        return result == 0;
+    }
 
     private struct Response
     {

@@ -20,9 +20,18 @@ internal readonly struct FileStatus
     [FieldOffset(28)]
     internal readonly uint User;
 
+    [FieldOffset(32)]
+    private readonly uint _group;
+
     /// <summary>The size, in bytes.</summary>
     [FieldOffset(48)]
     internal readonly long Length;
+
+    [FieldOffset(88)]
+    private readonly long _modifiedSeconds;
+
+    [FieldOffset(96)]
+    private readonly long _modifiedNanoseconds;
 
     [FieldOffset(104)]
     private readonly long _changedSeconds;
@@ -31,6 +40,11 @@ internal readonly struct FileStatus
     /// When the file's contents or name last changed (ctime). Unlike mtime, an application can't set this time.
     /// </summary>
     internal DateTimeOffset Changed => DateTimeOffset.FromUnixTimeSeconds(_changedSeconds);
+
+    internal FileStamp Stamp =>
+        new(Identity, Length, unchecked((_modifiedSeconds * 1_000_000_000) + _modifiedNanoseconds));
+
+    internal FileOwnership Ownership => new(_mode & 0xFFF, User, _group);
 
     internal FileKind Kind => (FileKind)(_mode >> 12);
 
@@ -42,5 +56,8 @@ internal readonly struct FileStatus
 internal enum FileKind
 {
     Other = 0,
+    Pipe = 1,
+    Directory = 4,
     Regular = 8,
+    Link = 10,
 }

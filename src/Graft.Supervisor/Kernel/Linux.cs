@@ -13,22 +13,31 @@ internal static unsafe partial class Linux
     internal const int NoEntry = 2;
     internal const int Interrupted = 4;
     internal const int InputOutput = 5;
+    internal const int BadDescriptor = 9;
     internal const int TryAgain = 11;
     internal const int AccessDenied = 13;
     internal const int Busy = 16;
     internal const int Invalid = 22;
+    internal const int TooManyFiles = 24;
     internal const int NoSystemCall = 38;
 
     // Flags of open(2).
     internal const int WriteOnly = 1;
     internal const int ReadWrite = 2;
+    internal const int Create = 0x40;
     internal const int CreateNew = 0xC0;
     internal const int Truncate = 0x200;
+    internal const int Append = 0x400;
     internal const int DoNotWait = 0x800;
+    internal const int DirectoryOnly = 0x10000;
+    internal const int DoNotFollow = 0x20000;
     internal const int CloseOnExecute = 0x80000;
 
     /// <summary>O_PATH: resolves a path without opening the file.</summary>
     internal const int PathOnly = 0x200000;
+
+    /// <summary>AT_FDCWD: the directory argument for a path that is relative to the working directory.</summary>
+    internal const int WorkingDirectory = -100;
 
     internal const int Kill = 9;
     internal const int Terminate = 15;
@@ -48,8 +57,6 @@ internal static unsafe partial class Linux
     /// <summary>Opens a file with close-on-exec, so that child processes do not inherit it.</summary>
     internal static int Open(string path, int flags)
     {
-        const int WorkingDirectory = -100;
-
         // Mode 0644 before the umask, as SQLite uses.
         const int Mode = 0x1A4;
         nint text = Marshal.StringToCoTaskMemUTF8(path);
@@ -130,6 +137,25 @@ internal static unsafe partial class Linux
         }
     }
 
+    /// <summary>Reads the target of a symbolic link. Returns its length, or -1 on error or if it doesn't fit.</summary>
+    /// <param name="path">The null-terminated path.</param>
+    /// <param name="to">The destination, which gets a null terminator too.</param>
+    internal static int ReadLink(ReadOnlySpan<byte> path, Span<byte> to)
+    {
+        fixed (byte* text = path)
+        fixed (byte* start = to)
+        {
+            int length = (int)Call(SystemCall.ReadLink, (nint)text, (nint)start, to.Length);
+            if (length < 0 || length == to.Length)
+            {
+                return -1;
+            }
+
+            to[length] = 0;
+            return length;
+        }
+    }
+
     /// <summary>Returns the name of a file's owner, or the user id if /etc/passwd does not list it.</summary>
     internal static string FindOwner(string path)
     {
@@ -158,6 +184,18 @@ internal static unsafe partial class Linux
         }
     }
 
+    /// <summary>
+    /// Returns whether the calling thread may write to the file or directory at a null-terminated path.
+    /// </summary>
+    internal static bool MayWrite(ReadOnlySpan<byte> path)
+    {
+        const int WriteAccess = 2;
+        fixed (byte* text = path)
+        {
+            return Call(SystemCall.AccessAt, WorkingDirectory, (nint)text, WriteAccess) == 0;
+        }
+    }
+
     /// <summary>Writes with a single call, ignoring errors and partial writes.</summary>
     internal static void Write(int file, ReadOnlySpan<byte> text)
     {
@@ -181,11 +219,17 @@ internal static unsafe partial class Linux
     /// <summary>Terminates this process with a signal's default action.</summary>
     internal static void EndBy(int signal)
     {
+        RestoreDefaultAction(signal);
+        Call(SystemCall.Kill, Environment.ProcessId, signal);
+    }
+
+    /// <summary>Removes the handler of a signal.</summary>
+    internal static void RestoreDefaultAction(int signal)
+    {
         const int MaskSize = 8;
         byte* defaultAction = stackalloc byte[32];
         new Span<byte>(defaultAction, 32).Clear();
         Call(SystemCall.SignalAction, signal, (nint)defaultAction, 0, MaskSize);
-        Call(SystemCall.Kill, Environment.ProcessId, signal);
     }
 
     internal static string Describe(int error) => Marshal.GetPInvokeErrorMessage(error);

@@ -15,10 +15,15 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     // Space reserved for messages without a body, while a large commit fills the rest of the buffer.
     private const int Spare = 64 << 10;
 
+    private const int BacklogMax = 1024;
+
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly byte[] _output = GC.AllocateArray<byte>((2 * MessageHeader.LengthMax) + Spare, pinned: true);
     private readonly byte[] _input = GC.AllocateArray<byte>(4096, pinned: true);
     private readonly Queue<Socket> _connections = [];
+
+    // Complete messages that must not be dropped, and that didn't fit into the buffer.
+    private readonly Queue<byte[]> _backlog = [];
     private int _sent;
     private int _written;
     private int _received;
@@ -31,6 +36,9 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>Whether there is unsent data.</summary>
     internal bool HasOutput => _sent < _written;
 
+    /// <summary>Whether so many messages are waiting that the supervisor should accept no more calls.</summary>
+    internal bool IsCongested => _backlog.Count >= BacklogMax;
+
     /// <summary>Whether the node has closed the connection.</summary>
     internal bool IsClosed { get; private set; }
 
@@ -41,7 +49,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     public bool TryReserve(int length, out Span<byte> body)
     {
         int free = _output.Length - _written - MessageHeader.Size - (length == 0 ? 0 : Spare);
-        if (free < length)
+        if (free < length || (length > 0 && _backlog.Count > 0))
         {
             body = default;
             return false;
@@ -58,8 +66,35 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         Flush();
     }
 
+    /// <summary>Sends a small message after all earlier ones, even if the buffer is full.</summary>
+    public void Post(in MessageHeader header, ReadOnlySpan<byte> body)
+    {
+        if (TryReserve(body.Length, out Span<byte> reserved) && _backlog.Count == 0)
+        {
+            body.CopyTo(reserved);
+            Send(header with { Length = body.Length });
+            return;
+        }
+
+        byte[] message = new byte[MessageHeader.Size + body.Length];
+        (header with { Length = body.Length }).Write(message);
+        body.CopyTo(message.AsSpan(MessageHeader.Size));
+        _backlog.Enqueue(message);
+    }
+
     /// <summary>Sends as much buffered data as the socket accepts.</summary>
     internal void Flush()
+    {
+        FlushBuffer();
+        while (!HasOutput && _backlog.TryDequeue(out byte[]? message))
+        {
+            message.CopyTo(_output, 0);
+            _written = message.Length;
+            FlushBuffer();
+        }
+    }
+
+    private void FlushBuffer()
     {
         while (HasOutput)
         {
@@ -138,11 +173,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         _connections.TryDequeue(out connection);
 
     /// <summary>Sends the handshake that describes the run and its databases.</summary>
-    internal void SendHello(ulong run, IReadOnlyList<(string Path, int PageSize, uint Pages)> databases)
+    internal void SendHello(int version, ulong run, IReadOnlyList<(string Path, int PageSize, uint Pages)> databases)
     {
-        const int Version = 1;
         var body = new MemoryStream();
-        Write(body, Version, Environment.ProcessId, databases.Count);
+        Write(body, version, Environment.ProcessId, databases.Count);
         foreach ((string path, int pageSize, uint pages) in databases)
         {
             byte[] name = Encoding.UTF8.GetBytes(path);
@@ -154,7 +188,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     }
 
     /// <summary>Sends a line for the node's log. It is dropped if the node has stopped reading.</summary>
-    internal void Log(LogLevel level, string line) =>
+    public void Log(LogLevel level, string line) =>
         SendBody(SupervisorMessage.Log, (ulong)level, Encoding.UTF8.GetBytes(line));
 
     /// <summary>
@@ -168,13 +202,23 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         return SendBody(SupervisorMessage.Executed, (ulong)client, body);
     }
 
-    /// <summary>
-    /// Reports an outside writer or an unreplicated file to the node. Returns false if the send buffer is full.
-    /// </summary>
-    internal bool TrySendFound(Finding finding, string text) =>
-        SendBody(SupervisorMessage.Found, (ulong)finding, Encoding.UTF8.GetBytes(text));
+    /// <summary>Reports an outside writer, an unreplicated file or a limitation to the node.</summary>
+    internal void SendFound(Finding finding, string text) => PostText(SupervisorMessage.Found, (ulong)finding, text);
 
-    internal void SendEnded(int exitCode) => SendBody(SupervisorMessage.Ended, (ulong)exitCode, []);
+    /// <summary>Reports what a process is about to do with the file at a path of the replicated tree.</summary>
+    internal void SendHint(HintKind hint, int process, ReadOnlySpan<byte> treePath) =>
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Hint, 0, (ushort)hint, (ulong)process), treePath);
+
+    /// <summary>Reports why the supervisor failed, or why the application could not be started.</summary>
+    internal void SendFailed(string reason) => PostText(SupervisorMessage.Failed, 0, reason);
+
+    /// <summary>Reports that the databases are replicated, and that the application is being started.</summary>
+    internal void SendStarted() => PostText(SupervisorMessage.Started, 0, "");
+
+    internal void SendEnded(int exitCode) => PostText(SupervisorMessage.Ended, (ulong)exitCode, "");
+
+    private void PostText(SupervisorMessage kind, ulong number, string text) =>
+        Post(new MessageHeader(0, (byte)kind, 0, 0, number), Encoding.UTF8.GetBytes(text));
 
     private static void Write(MemoryStream to, params ReadOnlySpan<int> numbers)
     {

@@ -6,6 +6,9 @@ namespace Graft.Supervisor;
 [StructLayout(LayoutKind.Sequential)]
 internal struct Notification
 {
+    /// <summary>AUDIT_ARCH_X86_64.</summary>
+    internal const uint ArchitectureX64 = 0xC000003E;
+
     internal ulong Id;
 
     /// <summary>The id of the calling thread, which also gives access to the caller's files and memory.</summary>

@@ -76,6 +76,43 @@ internal static unsafe class ProcessFolder
         }
     }
 
+    /// <summary>Gets the status of the file that a process has open under a descriptor.</summary>
+    internal static bool TryExamine(int process, int descriptor, out FileStatus file)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, process, "/fd/"u8, descriptor);
+        return Linux.TryExamine(path, isLink: false, out file);
+    }
+
+    /// <summary>Reads the file position and the open flags of a process's descriptor.</summary>
+    internal static bool TryReadPosition(int process, int descriptor, out long position, out int flags)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        Span<byte> text = stackalloc byte[64];
+        WritePath(path, process, "/fdinfo/"u8, descriptor);
+        bool isRead = Linux.TryReadStart(path, text);
+        flags = ParseOctal(Field(text, "flags:\t"u8));
+        return Utf8Parser.TryParse(Field(text, "pos:\t"u8), out position, out _) && isRead;
+    }
+
+    /// <summary>Returns the rest of the line that contains a label, or nothing if there is no such line.</summary>
+    internal static ReadOnlySpan<byte> Field(ReadOnlySpan<byte> text, ReadOnlySpan<byte> label)
+    {
+        ReadOnlySpan<byte> rest = text.IndexOf(label) is >= 0 and int start ? text[(start + label.Length)..] : [];
+        return rest[..Math.Max(0, rest.IndexOf((byte)'\n'))];
+    }
+
+    internal static int ParseOctal(ReadOnlySpan<byte> digits)
+    {
+        int value = 0;
+        foreach (byte digit in digits)
+        {
+            value = (value << 3) | (digit & 7);
+        }
+
+        return value;
+    }
+
     /// <summary>Returns the parent of a process, or 0 if either has exited.</summary>
     internal static int ReadParent(int process)
     {

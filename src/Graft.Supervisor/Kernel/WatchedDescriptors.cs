@@ -1,39 +1,91 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// The range of descriptor numbers that the application normally gets when opening a database's main file or WAL for
-/// reading and writing.
+/// The ranges of descriptor numbers that the application gets when opening a database's file for reading and writing.
 /// </summary>
 /// <remarks>
 /// A seccomp filter sees only a descriptor's number. Intercepting every write would slow down sockets and other files,
 /// so the supervisor opens database files on behalf of the application, under numbers that the filter recognizes. The
-/// range ends at the default limit for open files.
+/// first range ends at the default limit for open files. The others are for processes with many open files.
 /// </remarks>
 internal static class WatchedDescriptors
 {
-    internal const int First = 896;
+    /// <summary>One more than the highest watched number.</summary>
+    internal const int End = 65536;
 
-    /// <summary>A power of two that divides <see cref="First"/>, so the filter can test the range by a mask.</summary>
-    internal const int Count = 128;
+    internal static readonly (int First, int Count)[] Ranges = [(896, 128), (3584, 512), (15360, 1024), (64512, 1024)];
 
-    /// <summary>Finds a number in the range that a process doesn't use. Returns false if none is safe to use.</summary>
+    internal static bool Contains(int descriptor)
+    {
+        bool isFound = false;
+        foreach ((int first, int count) in Ranges)
+        {
+            isFound |= descriptor >= first && descriptor < first + count;
+        }
+
+        return isFound;
+    }
+
+    /// <summary>Finds a watched number that a process doesn't use. Returns false if none is safe to use.</summary>
     internal static bool TryFindFree(int process, out int descriptor)
     {
-        // Installing a descriptor replaces any descriptor with the same number, which another thread might open in the
-        // meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the range
-        // are free.
-        descriptor = First + Count - 1;
-        if (!IsFree(process, First - Count) || !IsFree(process, First - 1))
+        foreach ((int first, int count) in Ranges)
         {
-            return false;
+            // Installing a descriptor replaces any descriptor with the same number, which another thread might open in
+            // the meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the
+            // range are free.
+            if (!IsFree(process, first - count) || !IsFree(process, first - 1))
+            {
+                continue;
+            }
+
+            for (descriptor = first + count - 1; descriptor >= first; descriptor--)
+            {
+                if (IsFree(process, descriptor))
+                {
+                    return true;
+                }
+            }
         }
 
-        while (descriptor >= First && !IsFree(process, descriptor))
+        descriptor = 0;
+        return false;
+    }
+
+    /// <summary>Returns whether a process can write to a file through a descriptor that isn't watched.</summary>
+    internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>
+        HasWriter(process, file, isWatched: false);
+
+    /// <summary>Returns whether any process of the run can write to a file through a watched descriptor.</summary>
+    internal static bool IsOpenInRun(FileIdentity file)
+    {
+        var tree = new ProcessTree();
+        tree.Read();
+        return tree.Processes.Any(process => tree.IsDescendant(process) && HasWriter(process, file, isWatched: true));
+    }
+
+    private static bool HasWriter(int process, FileIdentity file, bool isWatched)
+    {
+        Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
+        var descriptors = new List<int>();
+        ProcessFolder.WritePath(path, process, "/fd"u8);
+        ProcessFolder.ReadNumbers(path, descriptors);
+        foreach (int descriptor in descriptors)
         {
-            descriptor--;
+            ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);
+            if (
+                Contains(descriptor) == isWatched
+                && Linux.TryExamine(path, isLink: false, out FileStatus open)
+                && open.Identity == file
+                && Linux.TryExamine(path, isLink: true, out FileStatus link)
+                && link.IsOwnerWritable
+            )
+            {
+                return true;
+            }
         }
 
-        return descriptor >= First;
+        return false;
     }
 
     private static bool IsFree(int process, int descriptor)

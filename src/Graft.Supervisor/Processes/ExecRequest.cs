@@ -8,8 +8,8 @@ namespace Graft.Supervisor;
 /// as raw bytes, and then the open file descriptors.
 /// </summary>
 /// <remarks>
-/// The files' identities are sent first. Closing any descriptor of a database would release the supervisor's locks, so
-/// the supervisor must never receive such a descriptor.
+/// The files' identities are sent first, so that the supervisor can reject a descriptor of a database. The command's
+/// writes to such a descriptor would not be intercepted.
 /// </remarks>
 internal static class ExecRequest
 {

@@ -2,13 +2,17 @@ using System.Text;
 
 namespace Graft.Supervisor;
 
-/// <summary>Starts a run's processes under the seccomp filter and reaps all of them.</summary>
+/// <summary>Starts a run's processes under the seccomp filter, and traces and reaps all of them.</summary>
 /// <remarks>
 /// A seccomp filter applies to the installing thread and to all threads and processes started from there. So one
-/// dedicated thread installs the filter and afterwards only starts processes.
+/// dedicated thread installs the filter and afterwards only starts processes. A second thread waits for their events.
+/// It is also their tracer, because <c>ptrace</c> accepts requests only from the thread that attached.
 /// </remarks>
 internal sealed unsafe class RunProcesses : IDisposable
 {
+    // __WALL: also wait for traced threads.
+    private const int AllChildren = 0x40000000;
+
     private readonly object _lock = new();
     private readonly ManualResetEventSlim _isInstalled = new();
     private readonly Queue<(StartedProcess Process, Launch Launch)> _toStart = [];
@@ -16,23 +20,33 @@ internal sealed unsafe class RunProcesses : IDisposable
 
     // The exit codes of unknown processes that exited during a start. One of them may be the process being started.
     private readonly Dictionary<int, int> _early = [];
-    private readonly CallFilter _filter;
+    private readonly CallFilter _filter = new((ulong)Spawner.PathBuffer);
+    private readonly SignalTracer _tracer;
     private readonly Action _changed;
     private volatile bool _haveAllExited;
     private volatile int _starts;
+    private volatile int _toTrace;
+    private int _traceError;
+    private int _waitingThread;
     private bool _isStarting;
     private Launch? _program;
     private int _listener;
     private IOException? _refusal;
 
-    /// <param name="filter">The filter that selects the calls to intercept.</param>
     /// <param name="changed">Called on another thread when a started process exits, and when all have exited.</param>
-    internal RunProcesses(CallFilter filter, Action changed)
+    internal RunProcesses(Action changed)
     {
-        _filter = filter;
+        _tracer = new SignalTracer(_filter);
         _changed = changed;
         new Thread(StartAll) { IsBackground = true, Name = "program" }.Start();
         new Thread(WaitForAll) { IsBackground = true, Name = "processes" }.Start();
+    }
+
+    // The values of si_code for SIGCHLD. Any other value means that a signal killed the process.
+    private enum ChildEvent
+    {
+        Exited = 1,
+        Trapped = 4,
     }
 
     /// <summary>The first process, which represents the application.</summary>
@@ -61,6 +75,53 @@ internal sealed unsafe class RunProcesses : IDisposable
         {
             _program = program;
             Monitor.PulseAll(_lock);
+        }
+    }
+
+    /// <summary>Begins a run without an application, which lasts until <see cref="EndIdle"/>.</summary>
+    internal void BeginIdle()
+    {
+        lock (_lock)
+        {
+            _starts++;
+            Monitor.PulseAll(_lock);
+        }
+    }
+
+    /// <summary>Ends a run without an application as if the application had exited with this code.</summary>
+    internal void EndIdle(int exitCode)
+    {
+        lock (_lock)
+        {
+            Program.End(exitCode);
+            Monitor.PulseAll(_lock);
+        }
+    }
+
+    /// <summary>
+    /// Starts tracing the process that is being spawned, while its <c>execve</c> is suspended. Returns 0 or an errno
+    /// value.
+    /// </summary>
+    internal int Trace(int process)
+    {
+        lock (_lock)
+        {
+            // Without a start in progress, the application has happened to use the address that marks a spawn.
+            if (!_isStarting)
+            {
+                return 0;
+            }
+
+            _toTrace = process;
+            Monitor.PulseAll(_lock);
+            while (_toTrace != 0)
+            {
+                // The signal is lost if it arrives just before the other thread enters waitid, so repeat it.
+                ThreadInterrupt.Send(_waitingThread);
+                Monitor.Wait(_lock, 1);
+            }
+
+            return _traceError;
         }
     }
 
@@ -160,12 +221,28 @@ internal sealed unsafe class RunProcesses : IDisposable
     private void WaitForAll()
     {
         const int NoChildren = 10;
+        lock (_lock)
+        {
+            _waitingThread = ThreadInterrupt.Enable();
+        }
+
         while (true)
         {
             int starts = _starts;
-            if (TryFindEnded(out int id, out int exitCode))
+            if (_toTrace != 0)
             {
-                OnExited(id, exitCode);
+                Attach();
+            }
+            else if (TryWait(out int id, out ChildEvent kind, out int status))
+            {
+                if (kind == ChildEvent.Trapped)
+                {
+                    _tracer.Resume(id, status);
+                }
+                else
+                {
+                    OnExited(id, kind == ChildEvent.Exited ? status : 128 + status);
+                }
             }
             else if (Linux.Error == NoChildren && WaitForStart(starts))
             {
@@ -173,6 +250,16 @@ internal sealed unsafe class RunProcesses : IDisposable
                 _changed();
                 return;
             }
+        }
+    }
+
+    private void Attach()
+    {
+        lock (_lock)
+        {
+            _traceError = SignalTracer.Attach(_toTrace);
+            _toTrace = 0;
+            Monitor.PulseAll(_lock);
         }
     }
 
@@ -193,7 +280,7 @@ internal sealed unsafe class RunProcesses : IDisposable
         }
 
         // Reap the process only now, because the kernel may then reuse its id.
-        Linux.Call(SystemCall.Wait, id, 0, DoNotWait);
+        Linux.Call(SystemCall.Wait, id, 0, DoNotWait | AllChildren);
         if (process is not null)
         {
             _changed();
@@ -206,25 +293,25 @@ internal sealed unsafe class RunProcesses : IDisposable
     {
         lock (_lock)
         {
-            while (_starts == starts && (_isStarting || !Program.HasEnded))
+            while (_starts == starts && _toTrace == 0 && (_isStarting || !Program.HasEnded))
             {
                 Monitor.Wait(_lock);
             }
 
-            return _starts == starts;
+            return _starts == starts && _toTrace == 0;
         }
     }
 
-    // Leaves the process a zombie, so that its id is not reused yet.
-    private static bool TryFindEnded(out int id, out int exitCode)
+    // Waits for an exit or a ptrace stop. Leaves an exited process a zombie, so that its id is not reused yet.
+    private static bool TryWait(out int id, out ChildEvent kind, out int status)
     {
         const int Any = 0;
         const int EndedButKept = 0x01000004;
-        const int Exited = 1;
         int* found = stackalloc int[32];
-        bool isFound = Linux.Call(SystemCall.WaitForState, Any, 0, (nint)found, EndedButKept) == 0;
+        bool isFound = Linux.Call(SystemCall.WaitForState, Any, 0, (nint)found, EndedButKept | AllChildren) == 0;
         id = found[4];
-        exitCode = found[2] == Exited ? found[6] : 128 + found[6];
+        kind = (ChildEvent)found[2];
+        status = found[6];
         return isFound;
     }
 }

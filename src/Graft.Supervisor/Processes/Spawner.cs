@@ -11,6 +11,13 @@ internal static unsafe partial class Spawner
     // Larger than these structures are in any C library.
     private const int StructureSize = 1024;
 
+    private const int PathMax = 4096;
+
+    /// <summary>
+    /// The buffer from which every spawned process executes its program. The seccomp filter recognizes the address.
+    /// </summary>
+    internal static nint PathBuffer { get; } = (nint)NativeMemory.Alloc(PathMax);
+
     /// <summary>Starts the process. Returns 0 or an errno value.</summary>
     internal static int Start(Launch launch, out int id)
     {
@@ -58,18 +65,23 @@ internal static unsafe partial class Spawner
     )
     {
         const int NoDirectory = 20;
+        const int NameTooLong = 36;
         int reason = Linux.NoEntry;
         bool isPath = programs[0] is not null && programs[1] is null;
         for (id = 0; *programs is not null; programs++)
         {
-            int error = Spawn(out id, *programs, actions, attributes, arguments, variables);
+            ReadOnlySpan<byte> path = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(*programs);
+            int error = new ReadOnlySpan<byte>(*programs, path.Length + 1).TryCopyTo(
+                new Span<byte>((byte*)PathBuffer, PathMax)
+            )
+                ? Spawn(out id, (byte*)PathBuffer, actions, attributes, arguments, variables)
+                : NameTooLong;
             if (error is not (Linux.NoEntry or NoDirectory or Linux.AccessDenied))
             {
                 return error;
             }
 
             // An inaccessible PATH directory, such as one of root's, does not mean that the executable is there.
-            ReadOnlySpan<byte> path = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(*programs);
             reason =
                 error == Linux.AccessDenied && (isPath || Linux.TryExamine(path, isLink: false, out _))
                     ? error
@@ -109,8 +121,8 @@ internal static unsafe partial class Spawner
         return error;
     }
 
-    // Builds a null-terminated pointer array followed by its strings, in one allocation.
-    private static byte** Copy(byte[][] texts)
+    /// <summary>Builds a null-terminated pointer array followed by its strings, in one native allocation.</summary>
+    internal static byte** Copy(byte[][] texts)
     {
         int size = (texts.Length + 1) * sizeof(byte*);
         byte** list = (byte**)NativeMemory.AllocZeroed((nuint)(size + texts.Sum(text => text.Length + 1L)));

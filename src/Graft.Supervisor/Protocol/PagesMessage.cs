@@ -5,6 +5,9 @@ namespace Graft.Supervisor;
 /// <summary>Encodes one part of a commit: the database size, the page numbers, and the pages.</summary>
 internal static class PagesMessage
 {
+    /// <summary>The header flag of a part whose pages may equal the replicated ones. No page occurs twice.</summary>
+    internal const ushort MayBeUnchanged = 2;
+
     /// <summary>
     /// The maximum page bytes in one part. The largest page size is 64 KiB, so at least one page always fits.
     /// </summary>

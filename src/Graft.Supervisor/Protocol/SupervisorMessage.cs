@@ -19,6 +19,7 @@ internal enum SupervisorMessage : byte
     Audit = 10,
     Foreign = 11,
     Failed = 12,
+    Started = 13,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>

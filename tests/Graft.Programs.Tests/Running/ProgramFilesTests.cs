@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Graft.Consensus;
 using Graft.DatabasePages;
 using Graft.DatabasePages.Tests;
+using Graft.Testing;
 
 namespace Graft.Programs.Tests;
 
@@ -45,7 +47,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         ProgramFiles files = Open();
 
         Assert.True(files.HasOwn);
-        Assert.True(Make(files), "All of its pages have to be sent.");
+        Assert.Empty(Make(files));
         Assert.Equal("the shop", Read(FilePath));
     }
 
@@ -57,7 +59,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Write(FilePath + "-wal", "its last orders");
         ProgramFiles files = Open();
 
-        Assert.False(Make(files));
+        Assert.Equal([Shop.RealPath], Make(files));
 
         Assert.Equal(page, ReadBytes(FilePath));
         Assert.Equal("another shop", Read(FilePath + ".before-graft"));
@@ -263,6 +265,94 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.Equal(page, ReadBytes(Path.Join(site, "shared/shop.db")));
     }
 
+    [Theory]
+    [InlineData("crash")]
+    [InlineData("exit")]
+    [InlineData("foreign")]
+    [InlineData("later")]
+    public async Task A_file_with_a_hot_journal_is_kept_unless_the_run_left_it(string end)
+    {
+        Prerequisite.RequireLinuxX64();
+        await CommitAsync();
+        ProgramFiles files = Open();
+        Make(files);
+        Write(FilePath + "-journal", "hot");
+        Write(FilePath, "half of a transaction");
+        if (end == "foreign")
+        {
+            files.MarkForeign(Shop.Name);
+        }
+
+        if (end != "crash")
+        {
+            files.EndRun();
+        }
+
+        if (end == "later")
+        {
+            File.SetLastWriteTimeUtc(
+                Path.Join(_folder.FullName, "program-digests", Shop.Name),
+                new DateTime(2020, 1, 1)
+            );
+        }
+
+        Make(Open());
+
+        Assert.Equal(end is "foreign" or "later", File.Exists(Aside + "-journal"));
+        Assert.False(File.Exists(FilePath + "-journal"));
+    }
+
+    [Fact]
+    public async Task A_journal_with_a_zeroed_header_is_no_reason_to_keep_a_file()
+    {
+        await CommitAsync();
+        Make(Open());
+        WriteBytes(FilePath + "-journal", [.. new byte[28], 1, 2, 3]);
+        await CommitAsync();
+
+        Make(Open());
+
+        Assert.Empty(_told);
+    }
+
+    [Fact]
+    [SupportedOSPlatform("linux")]
+    public async Task A_rebuilt_file_keeps_its_mode()
+    {
+        Prerequisite.RequireLinuxX64();
+        const UnixFileMode Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupWrite;
+        await CommitAsync();
+        Make(Open());
+        File.SetUnixFileMode(FilePath, Mode);
+
+        Make(Open());
+
+        Assert.Equal(Mode, File.GetUnixFileMode(FilePath));
+    }
+
+    [Fact]
+    public async Task A_database_in_a_replicated_directory_is_rebuilt_and_can_be_deleted_while_unchanged()
+    {
+        const string Name = "data/users/1.db";
+        string path = Path.Join(_folder.FullName, Name);
+        var log = new DirectLog(_machine);
+        await log.WriteAsync(PageCommand.Switch, TestContext.Current.CancellationToken);
+        _length = log.Last;
+        byte[] page = await CommitAsync(Name);
+        ProgramFiles files = Open();
+        files.Locate = name => Path.Join(_folder.FullName, name);
+
+        Assert.Single(Make(files));
+        files.EndRun();
+
+        Assert.Equal(page, ReadBytes(path));
+        Write(path, "changed");
+        Assert.False(files.TryDeleteReplicated(Name, TestContext.Current.CancellationToken));
+        WriteBytes(path, page);
+        Assert.True(files.TryDeleteReplicated(Name, TestContext.Current.CancellationToken));
+        Assert.False(File.Exists(path));
+    }
+
     private static void WriteBytes(string path, byte[] bytes) => File.WriteAllBytes(path, bytes);
 
     private static void Write(string path, string text) => File.WriteAllText(path, text);
@@ -277,7 +367,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         return _opened[^1];
     }
 
-    private bool Make(ProgramFiles files)
+    private string[] Make(ProgramFiles files)
     {
         using PageSource source = _machine.OpenSource();
         return files.Make([Shop], source, TestContext.Current.CancellationToken);
@@ -296,13 +386,13 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     }
 
     // Starts a run that commits a one-page database.
-    private async Task<byte[]> CommitAsync()
+    private async Task<byte[]> CommitAsync(string name = "shop.db")
     {
         ulong run = ++_length;
         byte[] page = Transaction.DrawFirstPage(_random, 1);
         var batch = new CommandBatch();
         batch.Add(PageCommand.BeginRun, At(run));
-        batch.Add(Transaction.Encode(PageCommandKind.Commit, run, "shop.db", 1, 0, 1, [(1, page)]), At(++_length));
+        batch.Add(Transaction.Encode(PageCommandKind.Commit, run, name, 1, 0, 1, [(1, page)]), At(++_length));
         await _machine.ApplyAsync(batch);
         await _machine.CommitAsync(
             new StateCommit(new EntryId(new Term(1), new LogIndex(_length)), [], ReplacesRows: false)

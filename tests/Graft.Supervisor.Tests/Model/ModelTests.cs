@@ -3,52 +3,53 @@ using Graft.Testing;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>
-/// Tests the guard against a model of SQLite's WAL, locks and shared memory, with processes that can crash at any step
-/// of a commit. Whenever SQLite acknowledges a transaction, the replicated copy must match the local reader's view.
+/// Tests the guard against a model of SQLite's files and locks in all journal and locking modes, with processes that
+/// can crash at any step. Whenever SQLite acknowledges a transaction, the replicated copy must match the local reader's
+/// view, and the copy must always be a state that SQLite committed.
 /// </summary>
 public sealed class ModelTests
 {
-    private static readonly int Seeds = TestTier.Size(quick: 600, all: 1500, soak: 3000);
+    private static readonly int Seeds = TestTier.Size(quick: 200, all: 1000, soak: 20_000);
 
     [Theory]
     [InlineData(512, false)]
     [InlineData(65536, false)]
     [InlineData(512, true)]
-    public void The_replicated_copy_matches_the_local_database(int pageSize, bool hasOutside)
+    public void The_replicated_copy_matches_the_local_database(int pageSize, bool hasOutsiders)
     {
-        int confirmed = 0;
-        for (int seed = 1; seed <= (pageSize > 512 ? Seeds / 10 : Seeds); seed++)
+        int seeds = pageSize > 512 ? Seeds / 40 : Seeds;
+        (int confirmed, int foreign) = (0, 0);
+        for (int seed = 1; seed <= seeds; seed++)
         {
-            try
+            var world = new ModelWorld(seed, pageSize, hasOutsiders, history: null);
+            if (Record.Exception(() => Run(world)) is { } failure)
             {
-                confirmed += Run(new ModelWorld(seed, pageSize, hasOutside));
+                throw new InvalidOperationException($"Seed {seed}: {Replay(seed, pageSize, hasOutsiders)}", failure);
             }
-            catch (Exception failure) when (failure is Xunit.Sdk.XunitException or InvalidOperationException)
-            {
-                throw new InvalidOperationException($"Seed {seed}: {Replay(seed, pageSize, hasOutside)}", failure);
-            }
+
+            confirmed += world.Confirmed;
+            foreign += world.IsOver ? 1 : 0;
         }
 
-        Assert.True(confirmed > Seeds, $"only {confirmed} transactions were committed");
+        Assert.True(confirmed > 2 * seeds, $"only {confirmed} transactions were committed");
+        Assert.Equal(hasOutsiders, foreign > 0);
     }
 
-    private static int Run(ModelWorld world)
+    private static void Run(ModelWorld world)
     {
-        for (int step = 0; step < 2000; step++)
+        for (int step = 0; step < 3000 && !world.IsOver; step++)
         {
             world.Step();
         }
 
         world.Settle();
-        return world.Confirmed;
     }
 
     // Reruns the seed with tracing enabled.
-    private static string Replay(int seed, int pageSize, bool hasOutside)
+    private static string Replay(int seed, int pageSize, bool hasOutsiders)
     {
         List<string> history = [];
-        var world = new ModelWorld(seed, pageSize, hasOutside) { History = history };
-        Exception? failure = Record.Exception(() => Run(world));
-        return $"{failure?.Message}\n{string.Join('\n', history.TakeLast(60))}";
+        Exception? failure = Record.Exception(() => Run(new ModelWorld(seed, pageSize, hasOutsiders, history)));
+        return $"{failure?.Message}\n{string.Join('\n', history.TakeLast(120))}";
     }
 }

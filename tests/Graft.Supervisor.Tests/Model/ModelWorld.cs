@@ -1,216 +1,138 @@
-using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 
 namespace Graft.Supervisor.Tests;
 
-/// <summary>
-/// A model of one database, its writer processes, the supervisor's guard, and a node that decides commits at arbitrary
-/// times. A seed determines each next step and which process crashes when.
-/// </summary>
-internal sealed class ModelWorld : IHeldWrites, INodeLink
+/// <summary>The SQLite model with a node that accepts or rejects commits at arbitrary times.</summary>
+internal sealed class ModelWorld : INodeLink
 {
-    private readonly ModelDatabase _database;
-    private readonly List<ModelWriter> _writers = [];
-    private readonly List<(uint Page, ulong Content)> _parts = [];
-    private readonly byte[] _body = new byte[MessageHeader.LengthMax];
-    private readonly bool _hasOutside;
-    private List<ulong> _copy;
-    private (ulong Number, uint Size)? _undecided;
+    private readonly ModelMachine _machine;
+    private readonly ModelReplica _replica = new([]);
+    private readonly List<string>? _history;
+    private byte[] _reserved = [];
+    private MessageHeader? _undecided;
     private ulong _number;
-    private bool _hasMajority = true;
 
-    internal ModelWorld(int seed, int pageSize, bool hasOutside)
+    /// <param name="seed">Determines every step.</param>
+    /// <param name="pageSize">The page size of the new database.</param>
+    /// <param name="hasOutsiders">Whether processes outside the run use the database.</param>
+    /// <param name="history">Receives the event trace, or null.</param>
+    internal ModelWorld(int seed, int pageSize, bool hasOutsiders, List<string>? history)
     {
-        Random = new Random(seed);
-        _hasOutside = hasOutside;
-        _database = new ModelDatabase(pageSize);
-        _copy = [.. _database.ReadAll()];
-        Guard = new DatabaseGuard(0, _database, this, this);
+        _history = history;
+        _machine = new ModelMachine(new Random(seed), [], this)
+        {
+            PageSize = pageSize,
+            MayChangePageSize = pageSize == 512,
+            HasOutsiders = hasOutsiders,
+            History = history,
+            Confirmed = Confirm,
+        };
     }
-
-    internal Random Random { get; }
-
-    internal DatabaseGuard Guard { get; }
 
     internal int Confirmed { get; private set; }
 
-    /// <summary>
-    /// Whether a writer may restart the WAL. The commit counter shows whether an unsupervised process committed before
-    /// a restart, but can mislead if SQLite ran WAL recovery in between. So the guard gets to poll first after such a
-    /// commit.
-    /// </summary>
-    internal bool MayBeginLogAnew { get; set; } = true;
-
-    /// <summary>The event trace, or null if tracing is off.</summary>
-    internal List<string>? History { get; init; }
-
-    internal ulong Draw() => (ulong)Random.NextInt64(1, long.MaxValue);
-
-    internal void Step()
-    {
-        switch (Random.Next(100))
-        {
-            case < 4 when _writers.Count < 4:
-                _writers.Add(new ModelWriter(_database, this, _hasOutside && Random.Next(5) == 0));
-                break;
-            case < 6 when _writers.Count > 0:
-                ModelWriter ended = _writers[Random.Next(_writers.Count)];
-                Note($"{ended} ends");
-                ended.End();
-                break;
-            case < 8 when _database.HasState:
-                _database.Checkpoint();
-                Note("checkpoint");
-                break;
-            case < 14:
-                Note("look");
-                Guard.Poll();
-                MayBeginLogAnew |= !Guard.IsUnsettled && _database.HasState;
-                break;
-            case < 24:
-                Decide();
-                break;
-            case < 25:
-                _hasMajority = Random.Next(3) != 0;
-                Guard.SetMajority(_hasMajority);
-                break;
-            case < 30:
-                Guard.Send();
-                break;
-            default:
-                if (_writers.Count > 0)
-                {
-                    _writers[Random.Next(_writers.Count)].Step();
-                }
-
-                break;
-        }
-
-        _writers.RemoveAll(writer => writer.IsDone);
-    }
-
-    internal void Note(string what) => History?.Add($"{what}: {_database.State}, salt {_database.LogSalt}");
-
-    /// <summary>
-    /// Ends all processes and gives the guard time to repair the copy. The guard is not notified that the node can
-    /// accept messages again, because another message may have used that opportunity.
-    /// </summary>
-    internal void Settle()
-    {
-        _writers.ForEach(writer => writer.End());
-        if (!_database.HasState)
-        {
-            _database.Restore();
-        }
-
-        Guard.SetMajority(true);
-        for (int turn = 0; turn < 60; turn++)
-        {
-            Decide(isCommitted: true);
-            Guard.Poll();
-        }
-
-        AssertEqual();
-        Assert.False(Guard.IsUnsettled);
-    }
-
-    /// <summary>Called when SQLite acknowledges a commit to the application.</summary>
-    internal void Confirm()
-    {
-        Confirmed++;
-        Note("confirmed");
-        if (!_hasOutside)
-        {
-            AssertEqual();
-        }
-    }
-
-    public bool IsHeld(in HeldWrite write)
-    {
-        ulong id = write.Id;
-        return _writers.Exists(writer => writer.Call?.Write.Id == id && writer.Answer is null);
-    }
-
-    public bool TryReadPage(in HeldWrite write, Span<byte> page)
-    {
-        ulong id = write.Id;
-        ModelWriter held = _writers.Find(writer => writer.Call?.Write.Id == id)!;
-        BinaryPrimitives.WriteUInt64LittleEndian(page, held.Call!.Value.Page);
-        return true;
-    }
-
-    public bool Continue(in HeldWrite write) => Answer(write, true);
-
-    public void Fail(in HeldWrite write) => Answer(write, false);
+    /// <summary>Whether the guard has ended the run because of a foreign file.</summary>
+    internal bool IsOver => _machine.Guard.HasFailed;
 
     public ulong TakeNumber() => ++_number;
 
     public bool TryReserve(int length, out Span<byte> body)
     {
-        body = _body.AsSpan(0, length);
-        return length == 0 || Random.Next(4) != 0;
+        body = _reserved = new byte[length];
+        return _machine.Random.Next(4) != 0;
     }
 
     public void Send(in MessageHeader header)
     {
-        Assert.Equal(_number, header.Number);
-        Note($"sent {header}");
+        Assert.Null(_undecided);
+        _history?.Add($"  sent {header}: size, count and pages {string.Join(' ', ReadNumbers(_reserved))}");
+        _replica.Add(_reserved);
+        _undecided = (header.Flags & MessageHeader.Yes) != 0 ? header : null;
+    }
+
+    public void Post(in MessageHeader header, ReadOnlySpan<byte> body)
+    {
+        _history?.Add($"  posted {(SupervisorMessage)header.Kind} {System.Text.Encoding.UTF8.GetString(body)}");
         if (header.Kind == (byte)SupervisorMessage.Dropped)
         {
-            _parts.Clear();
-            return;
+            _replica.Discard();
         }
-
-        uint size = BinaryPrimitives.ReadUInt32LittleEndian(_body);
-        int count = BinaryPrimitives.ReadInt32LittleEndian(_body.AsSpan(4));
-        Assert.Equal(header.Length, PagesMessage.Length(count, _database.PageSize));
-        for (int place = 0; place < count; place++)
+        else if (header.Kind == (byte)SupervisorMessage.Database)
         {
-            uint page = BinaryPrimitives.ReadUInt32LittleEndian(_body.AsSpan(8 + (4 * place)));
-            Span<byte> content = PagesMessage.Page(_body, place, count, _database.PageSize);
-            Assert.InRange(page, 1u, size);
-            _parts.Add((page, BinaryPrimitives.ReadUInt64LittleEndian(content)));
-        }
-
-        if (header.Flags == MessageHeader.Yes)
-        {
-            Assert.Null(_undecided);
-            _undecided = (header.Number, size);
+            _replica.PageSize = DatabaseMessage.Read(body).PageSize;
         }
     }
 
-    private bool Answer(in HeldWrite write, bool isAllowed)
+    public void Log(LogLevel level, string line) => _history?.Add(line);
+
+    internal void Step()
     {
-        Note($"answer {isAllowed} to {write}");
-        ulong id = write.Id;
-        if (_writers.Find(writer => writer.Call?.Write.Id == id && writer.Answer is null) is { } held)
+        if (_machine.Random.Next(10) == 0)
         {
-            held.Answer = isAllowed;
-            return true;
+            Decide(isAccepted: _machine.Random.Next(10) != 0);
         }
 
-        return false;
+        _machine.Step();
     }
 
-    private void Decide() => Decide(isCommitted: Random.Next(10) != 0);
-
-    private void Decide(bool isCommitted)
+    /// <summary>
+    /// Kills all processes and gives the guard time to repair the copy and to complete the main file. The guard is not
+    /// notified that the node can accept messages again, because another message may have used that opportunity.
+    /// </summary>
+    internal void Settle()
     {
-        if (_undecided is not { } commit)
+        _machine.KillAll();
+        _machine.Guard.SetMajority(true);
+        for (int turn = 0; turn < 40; turn++)
+        {
+            Decide(isAccepted: true);
+            _machine.Poll(1000);
+        }
+
+        if (!IsOver && _machine.ReadAtRest() is { } database)
+        {
+            Assert.False(_machine.Guard.IsUnsettled);
+            Assert.True(database.AsSpan().SequenceEqual(_replica.Bytes), "The copy differs at rest.");
+            Assert.True(
+                _machine.Files.Main.Read(0, database.Length).AsSpan().SequenceEqual(database),
+                "The main file of the idle database is incomplete."
+            );
+        }
+    }
+
+    private static int[] ReadNumbers(byte[] body) =>
+        MemoryMarshal.Cast<byte, int>(body)[..(2 + BitConverter.ToInt32(body, 4))].ToArray();
+
+    private void Confirm(byte[] database)
+    {
+        Confirmed++;
+        Assert.True(
+            _machine.WasDisturbed || database.AsSpan().SequenceEqual(_replica.Bytes),
+            "The copy differs from a confirmed commit."
+        );
+    }
+
+    private void Decide(bool isAccepted)
+    {
+        if (_undecided is not { } last)
         {
             return;
         }
 
-        if (isCommitted)
+        if (last.Kind == (byte)SupervisorMessage.Audit)
         {
-            _copy = [.. _copy.Concat(new ulong[commit.Size]).Take((int)commit.Size)];
-            _parts.ForEach(part => _copy[(int)part.Page - 1] = part.Content);
+            isAccepted = _replica.Audit();
+            Assert.True(isAccepted || _machine.WasDisturbed, "An audit failed without a cause.");
+        }
+        else if (isAccepted)
+        {
+            _replica.Commit();
+            Assert.True(_machine.IsExpected(_replica.Bytes), "The copy is not a state that SQLite committed.");
         }
 
-        Note($"decided {isCommitted}: {commit}, {string.Join(',', _parts)}");
-        _parts.Clear();
+        _history?.Add($"decided {last.Number}: {isAccepted}");
+        _replica.Discard();
         _undecided = null;
-        Assert.True(Guard.Decide(commit.Number, isCommitted));
+        Assert.True(_machine.Guard.Decide(last.Number, isAccepted));
     }
-
-    private void AssertEqual() => Assert.Equal(_database.ReadAll(), _copy);
 }

@@ -7,11 +7,22 @@ internal sealed class DatabaseCopy
 {
     private readonly List<byte[]> _pages = [];
 
+    /// <summary>The page size of the supervisor's messages.</summary>
     internal int PageSize { get; set; }
+
+    internal bool Exists => _pages.Count > 0;
+
+    /// <summary>Returns whether the parts of an audit match.</summary>
+    internal bool Matches(List<byte[]> parts) =>
+        parts.TrueForAll(part =>
+            BinaryPrimitives.ReadInt32LittleEndian(part) == _pages.Count
+            && Read(part).All(page => page.Bytes.AsSpan().SequenceEqual(_pages[page.Number - 1]))
+        );
 
     internal void Apply(List<byte[]> parts)
     {
         int size = BinaryPrimitives.ReadInt32LittleEndian(parts[0]);
+        _pages.RemoveAll(page => page.Length != PageSize);
         _pages.RemoveRange(Math.Min(size, _pages.Count), Math.Max(0, _pages.Count - size));
         while (_pages.Count < size)
         {
@@ -21,11 +32,9 @@ internal sealed class DatabaseCopy
         foreach (byte[] part in parts)
         {
             Assert.Equal(size, BinaryPrimitives.ReadInt32LittleEndian(part));
-            int count = BinaryPrimitives.ReadInt32LittleEndian(part.AsSpan(4));
-            for (int place = 0; place < count; place++)
+            foreach ((int number, byte[] bytes) in Read(part))
             {
-                int page = BinaryPrimitives.ReadInt32LittleEndian(part.AsSpan(8 + (4 * place)));
-                _pages[page - 1] = [.. PagesMessage.Page(part, place, count, PageSize)];
+                _pages[number - 1] = bytes;
             }
         }
     }
@@ -35,6 +44,7 @@ internal sealed class DatabaseCopy
     {
         File.Delete(path + "-wal");
         File.Delete(path + "-shm");
+        File.Delete(path + "-journal");
         File.Delete(path);
         using FileStream file = File.Create(path);
         _pages.ForEach(page => file.Write(page));
@@ -42,7 +52,7 @@ internal sealed class DatabaseCopy
 
     internal void AssertIs(string path)
     {
-        byte[] file = File.ReadAllBytes(path);
+        byte[] file = File.Exists(path) ? File.ReadAllBytes(path) : [];
         Assert.Equal(_pages.Count * (long)PageSize, file.Length);
         int[] different =
         [
@@ -52,5 +62,15 @@ internal sealed class DatabaseCopy
                 .Select(page => page + 1),
         ];
         Assert.Empty(different);
+    }
+
+    private IEnumerable<(int Number, byte[] Bytes)> Read(byte[] part)
+    {
+        int count = BinaryPrimitives.ReadInt32LittleEndian(part.AsSpan(4));
+        for (int place = 0; place < count; place++)
+        {
+            int number = BinaryPrimitives.ReadInt32LittleEndian(part.AsSpan(8 + (4 * place)));
+            yield return (number, PagesMessage.Page(part, place, count, PageSize).ToArray());
+        }
     }
 }

@@ -186,7 +186,10 @@ public sealed class FailureTests : IDisposable
             sys.stdin.readline()
             os.kill(child, signal.SIGKILL)
             os.wait()
-            print(os.getpid(), connect().execute("select * from t").fetchall())
+            # Closing the last connection would checkpoint, and so wait for the decision.
+            c = connect()
+            print(os.getpid(), c.execute("select * from t").fetchall(), flush=True)
+            os._exit(0)
             """
         );
         node.WaitFor(() => node.Output == "ready\n");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 
 namespace Graft.Supervisor.Tests;
 
@@ -10,50 +11,60 @@ public sealed class FoundTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Unreplicated_databases_and_folders_are_reported_once_and_temp_files_are_not()
+    public void Unreplicated_databases_and_directories_are_reported_once_however_briefly_they_are_open()
     {
+        _folder.Options = ["--exclude", "cache"];
         using NodeDouble node = _folder.Start(
             "python3",
+            "-B",
             "-c",
             """
-            import os, sqlite3, sys, tempfile
+            import os, sqlite3, tempfile
+            for name in "uploads/below", "moved", "other", "cache", "read": os.makedirs(name)
             c = sqlite3.connect("app.db")
+            c.execute("pragma journal_mode=wal")
             c.execute("create table t(a)")
             c.execute("pragma temp_store=file")
-            c.execute("pragma cache_size=1")
+            c.execute("pragma temp.cache_size=1")
             c.execute("create temp table x as select randomblob(100000)")
-            other = sqlite3.connect("other.db")
-            other.execute("pragma journal_mode=wal")
-            other.execute("create table t(a)")
-            unnamed = tempfile.TemporaryFile()
-            unnamed.write(b"x")
-            unnamed.flush()
-            os.makedirs("uploads/below")
-            files = [open("uploads/one", "w"), open("uploads/below/two", "w")]
-            for file in files: print("x", file=file, flush=True)
-            with open("closed", "w") as file: file.write("x")
-            file = open("closed")
-            sys.stdin.readline()
-            late = sqlite3.connect("late.db")
-            late.execute("create table t(a)")
-            sys.stdin.read()
+            os.close(os.open("read", os.O_TMPFILE | os.O_RDWR))
+            for name in "uploads/one", "uploads/two", "cache/three", "/dev/null", "/dev/stdout": open(name, "w").close()
+            open("uploads/below/four", "x").close()
+            os.rename("uploads/one", "moved/one")
+            sqlite3.connect("other/other.db").execute("create table t(a)")
             """
         );
-        node.WaitFor(() => node.Found.Count == 2);
 
-        node.Type("go on");
-        node.WaitFor(() => node.Found.Count > 2);
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
         Assert.Equal(
             [
-                (Finding.OtherDatabase, Path.Join(_folder.Folder, "other.db")),
                 (Finding.OtherFolder, Path.Join(_folder.Folder, "uploads")),
-                (Finding.OtherDatabase, Path.Join(_folder.Folder, "late.db")),
+                (Finding.OtherFolder, Path.Join(_folder.Folder, "uploads/below")),
+                (Finding.OtherFolder, Path.Join(_folder.Folder, "moved")),
+                (Finding.OtherFolder, Path.Join(_folder.Folder, "other")),
+                (Finding.OtherDatabase, Path.Join(_folder.Folder, "other/other.db")),
             ],
             node.Found
         );
-        node.EndInput();
-        Assert.Equal(0, node.WaitForExit());
+    }
+
+    [Fact]
+    public void Beyond_the_limit_directories_are_merged_into_their_parent()
+    {
+        var found = new List<string>();
+        var writes = new UnreplicatedWrites(new RunRoots([], [], ExcludePatterns.Parse([])), (_, path) =>
+            found.Add(Path.GetRelativePath(_folder.Folder, path))
+        );
+        IEnumerable<string> many = Enumerable.Range(0, UnreplicatedWrites.DirectoriesMax + 5).Select(n => $"a/{n}/b");
+
+        foreach (string name in many.Append("keys"))
+        {
+            string directory = Directory.CreateDirectory(Path.Join(_folder.Folder, name)).FullName;
+            writes.Add(Encoding.UTF8.GetBytes($"{directory}/file"), exists: false, isLikeSqlite: false);
+        }
+
+        Assert.Equal([.. many.Take(UnreplicatedWrites.DirectoriesMax), "a", "keys"], found);
     }
 
     [Fact]

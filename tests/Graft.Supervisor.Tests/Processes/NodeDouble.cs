@@ -15,6 +15,8 @@ internal sealed class NodeDouble : IDisposable
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly Dictionary<ulong, List<byte[]>> _parts = [];
     private readonly List<MessageHeader> _held = [];
+    private readonly Dictionary<string, DatabaseCopy> _copies;
+    private readonly Dictionary<int, DatabaseCopy> _byPosition = [];
     private readonly Lock _lock = new();
     private readonly Process _process;
     private readonly Socket _node;
@@ -32,13 +34,19 @@ internal sealed class NodeDouble : IDisposable
     /// <param name="command">The application's command line.</param>
     /// <param name="lease">How long the run may last. If zero, the application doesn't start.</param>
     /// <param name="user">The user to run the supervisor as, if the tests run as root.</param>
+    /// <param name="options">More arguments for the supervisor.</param>
+    /// <param name="protocol">The protocol version.</param>
+    /// <param name="isTracing">Whether the supervisor traces the application.</param>
     internal NodeDouble(
         string folder,
         string[] databases,
         Dictionary<string, DatabaseCopy> copies,
         string[] command,
         TimeSpan lease,
-        string? user = null
+        string? user = null,
+        string[]? options = null,
+        int protocol = 2,
+        bool isTracing = true
     )
     {
         string path = Path.Join(folder, "node.sock");
@@ -46,7 +54,20 @@ internal sealed class NodeDouble : IDisposable
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
         TypedLine.OpenToAll(path);
-        bool isWhole = copies.Count == 0;
+        _copies = copies;
+        string[] replicated = [.. copies.Where(static copy => copy.Value.Exists).Select(static copy => copy.Key)];
+        string[] state =
+            protocol == 2
+                ?
+                [
+                    "--protocol",
+                    "2",
+                    "--rules",
+                    "2",
+                    .. replicated.SelectMany(name => (string[])["--replicated", name]),
+                ]
+            : replicated.Length == 0 ? ["--whole"]
+            : [];
         Copies = [.. databases.Select(name => copies.GetValueOrDefault(name) ?? (copies[name] = new DatabaseCopy()))];
         string[] arguments =
         [
@@ -58,7 +79,8 @@ internal sealed class NodeDouble : IDisposable
             "7",
             "--home",
             folder,
-            .. isWhole ? (string[])["--whole"] : [],
+            .. state,
+            .. options ?? [],
             .. databases.SelectMany(name => (string[])["--database", name]),
             "--",
             .. command,
@@ -67,6 +89,7 @@ internal sealed class NodeDouble : IDisposable
             new ProcessStartInfo(user is null ? "dotnet" : "runuser", arguments)
             {
                 WorkingDirectory = folder,
+                Environment = { ["GRAFT_RUN_TRACE"] = isTracing ? null : "off" },
                 UseShellExecute = false,
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
@@ -93,6 +116,17 @@ internal sealed class NodeDouble : IDisposable
     internal int SupervisorId => _process.Id;
 
     internal List<string> Log { get; } = [];
+
+    internal IReadOnlyList<(HintKind Kind, string Path)> Hints { get; private set; } = [];
+
+    /// <summary>The process of the latest hint.</summary>
+    internal ulong HintProcess { get; private set; }
+
+    /// <summary>The text of the supervisor's failed or foreign message, or null.</summary>
+    internal string? Failure { get; private set; }
+
+    /// <summary>The number of audits that have ended, and how many of them found a difference.</summary>
+    internal (int Ended, int Failed) Audits { get; private set; }
 
     internal IReadOnlyList<(Finding What, string Text)> Found { get; private set; } = [];
 
@@ -275,6 +309,22 @@ internal sealed class NodeDouble : IDisposable
             case SupervisorMessage.Hello:
                 ReadPageSizes(body);
                 break;
+            case SupervisorMessage.Database:
+                var database = DatabaseMessage.Read(body);
+                string name = Encoding.UTF8.GetString(database.Name.Span);
+                _byPosition[message.Database] = Copies.ElementAtOrDefault(message.Database)
+                    ?? _copies.GetValueOrDefault(name)
+                    ?? (_copies[name] = new DatabaseCopy());
+                _byPosition[message.Database].PageSize = database.PageSize;
+                break;
+            case SupervisorMessage.Hint:
+                HintProcess = message.Number;
+                Hints = [.. Hints, ((HintKind)message.Flags, Encoding.UTF8.GetString(body))];
+                break;
+            case SupervisorMessage.Failed or SupervisorMessage.Foreign:
+                Failure ??= Encoding.UTF8.GetString(body).Split('\0')[^1];
+                TrySend(NodeMessage.Lease, false, 0);
+                break;
             case SupervisorMessage.Log:
                 Log.Add(Encoding.UTF8.GetString(body));
                 break;
@@ -287,48 +337,71 @@ internal sealed class NodeDouble : IDisposable
             case SupervisorMessage.Dropped:
                 _parts.Remove(message.Number);
                 break;
-            case SupervisorMessage.Pages:
+            case SupervisorMessage.Pages or SupervisorMessage.Audit:
                 _parts.TryAdd(message.Number, []);
                 _parts[message.Number].Add(body);
-                if (message.Flags == MessageHeader.Yes && _isHolding)
+                if ((message.Flags & MessageHeader.Yes) != 0)
                 {
-                    _held.Add(message);
-                }
-                else if (message.Flags == MessageHeader.Yes)
-                {
-                    Commit(message);
+                    TakeLastPart(message);
                 }
 
                 break;
         }
     }
 
+    private void TakeLastPart(MessageHeader message)
+    {
+        if (message.Kind == (byte)SupervisorMessage.Audit)
+        {
+            _parts.Remove(message.Number, out List<byte[]>? parts);
+            bool matches = _byPosition[message.Database].Matches(parts!);
+            Audits = (Audits.Ended + 1, Audits.Failed + (matches ? 0 : 1));
+            TrySend(NodeMessage.Decision, matches, message.Number);
+        }
+        else if (_isHolding)
+        {
+            _held.Add(message);
+        }
+        else
+        {
+            Commit(message);
+        }
+    }
+
+    // Only protocol 1 lists the databases in its handshake.
     private void ReadPageSizes(byte[] hello)
     {
         int at = 12;
-        foreach (DatabaseCopy copy in Copies)
+        for (int position = 0; position < BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(8)); position++)
         {
-            copy.PageSize = BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(at));
+            _byPosition[position] = Copies[position];
+            Copies[position].PageSize = BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(at));
             at += 12 + BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(at + 8));
         }
     }
 
     private void Commit(MessageHeader message)
     {
-        if (!IsRefusing)
+        bool isAccepted = !IsRefusing;
+        if (isAccepted)
         {
+            _byPosition[message.Database].Apply(_parts[message.Number]);
             Commits++;
-            Copies[message.Database].Apply(_parts[message.Number]);
         }
 
         _parts.Remove(message.Number);
+        TrySend(NodeMessage.Decision, isAccepted, message.Number);
+    }
+
+    private void TrySend(NodeMessage kind, bool isYes, ulong number)
+    {
         try
         {
-            Send(NodeMessage.Decision, IsRefusing ? (ushort)0 : MessageHeader.Yes, message.Number);
+            Send(kind, isYes ? MessageHeader.Yes : (ushort)0, number);
         }
-        catch (SocketException)
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
-            // The supervisor was killed. The commit still counts.
+            // The supervisor has exited. A commit still counts.
         }
     }
 

@@ -44,14 +44,47 @@ internal sealed class ProgramFolder : IDisposable
     /// <summary>The user that runs the application, or null for the current user.</summary>
     internal string? User { get; set; }
 
+    /// <summary>Whether a missing database is created in WAL mode before the run. Otherwise it stays missing.</summary>
+    internal bool StartsInWalMode { get; set; } = true;
+
+    /// <summary>More arguments for the supervisor.</summary>
+    internal string[] Options { get; set; } = [];
+
+    internal int Protocol { get; set; } = 2;
+
+    internal bool IsTracing { get; set; } = true;
+
     internal string Database => Path.Join(Folder, "app.db");
 
     public void Dispose() => Directory.Delete(Folder, recursive: true);
 
     internal NodeDouble Start(params string[] command) => StartWith(["app.db"], command);
 
-    internal NodeDouble StartWith(string[] databases, params string[] command) =>
-        new(Folder, databases, _copies, command, Lease, User);
+    internal NodeDouble StartWith(string[] databases, params string[] command)
+    {
+        foreach (string path in databases.Select(name => PhysicalPath.Resolve(Path.Join(Folder, name))))
+        {
+            if (StartsInWalMode && !File.Exists(path))
+            {
+                File.WriteAllBytes(path, DatabaseHeader.CreateEmpty());
+                Assert.True(User is null || Type("chown", User, path) == "");
+            }
+        }
+
+        return new NodeDouble(Folder, databases, _copies, command, Lease, User, Options, Protocol, IsTracing);
+    }
+
+    /// <summary>Runs SQL on the replicated copy of a database, and returns the last statement's rows.</summary>
+    internal string QueryCopy(string sql, string name = "app.db")
+    {
+        _copies[name].WriteTo(Path.Join(Folder, "copy.db"));
+        return Type(
+            "python3",
+            "-c",
+            "import sqlite3, sys; print(sqlite3.connect('copy.db').execute(sys.argv[1]).fetchall())",
+            sql
+        );
+    }
 
     /// <summary>Recreates the application's files from the copies, as each start does.</summary>
     internal void Restore()

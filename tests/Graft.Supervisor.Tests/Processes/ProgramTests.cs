@@ -68,12 +68,15 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public void A_new_database_can_be_read_by_those_who_can_read_one_that_SQLite_makes()
     {
+        _folder.StartsInWalMode = false;
         using NodeDouble node = _folder.Start(
             "python3",
             "-c",
             """
             import os, sqlite3
-            sqlite3.connect("other.db").execute("create table t(a)")
+            os.umask(0o027)
+            connections = [sqlite3.connect(name) for name in ("other.db", "app.db")]
+            for c in connections: c.executescript("pragma journal_mode=wal; create table t(a)")
             print(len({os.stat(name).st_mode for name in ("other.db", "app.db", "app.db-wal", "app.db-shm")}))
             """
         );

@@ -8,22 +8,23 @@ public sealed class RefusalTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("rm -f app.db", "Device or resource busy")]
-    [InlineData("rm -f app.db-wal", "Device or resource busy")]
-    [InlineData("mv other.db app.db", "Device or resource busy")]
-    [InlineData("mv app.db other.db", "Device or resource busy")]
-    [InlineData("cp other.db app.db", "Device or resource busy")]
-    [InlineData("cp other.db link.db", "Device or resource busy")]
-    [InlineData("truncate -s 0 app.db", "Device or resource busy")]
-    [InlineData("python3 -c 'open(\"app.db\", \"w\")'", "Device or resource busy")]
-    public void The_file_can_not_be_replaced_deleted_or_emptied(string command, string error)
+    [InlineData("rm -f app.db")]
+    [InlineData("rm -f app.db-wal")]
+    [InlineData("rm -f app.db-shm")]
+    [InlineData("mv other.db app.db")]
+    [InlineData("mv app.db other.db")]
+    [InlineData("cp other.db app.db")]
+    [InlineData("cp other.db link.db")]
+    [InlineData("truncate -s 0 app.db")]
+    [InlineData("python3 -c 'open(\"app.db\", \"w\")'")]
+    public void An_open_database_can_not_be_replaced_deleted_or_emptied(string command)
     {
         using NodeDouble node = Start($"{command}; rm link.db; echo $?; ls");
 
         Assert.Equal(0, node.WaitForExit());
 
-        Assert.Contains(error, node.Errors, StringComparison.Ordinal);
-        Assert.Contains(node.Log, line => line.Contains("tried to replace", StringComparison.Ordinal));
+        Assert.Contains("Device or resource busy", node.Errors, StringComparison.Ordinal);
+        Assert.Contains(node.Log, line => line.Contains("tried to", StringComparison.Ordinal));
         Assert.Equal("0\napp.db\napp.db-shm\napp.db-wal\nnode.sock\nother.db\n", node.Output);
         _folder.AssertCopied();
     }
@@ -61,24 +62,6 @@ public sealed class RefusalTests : IDisposable
         _folder.AssertCopied();
     }
 
-    [Theory]
-    [InlineData("pragma journal_mode=delete")]
-    [InlineData("pragma journal_mode=memory")]
-    [InlineData("pragma locking_mode=exclusive")]
-    public void Changing_the_journal_or_locking_mode_cannot_bypass_replication(string sql)
-    {
-        using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
-        node.Ask("create table t(a)");
-
-        node.Ask(sql);
-        string answer = node.Ask("insert into t values(1)");
-
-        Assert.Contains(answer, (string[])["[]", "database is locked"]);
-        node.EndInput();
-        Assert.Equal(0, node.WaitForExit());
-        _folder.AssertCopied();
-    }
-
     [Fact]
     public void Other_files_can_be_replaced_deleted_and_emptied()
     {
@@ -89,13 +72,23 @@ public sealed class RefusalTests : IDisposable
         Assert.Equal(0, node.WaitForExit());
 
         Assert.Equal(("app.db\napp.db-shm\napp.db-wal\nnode.sock\nother.db\n", ""), (node.Output, node.Errors));
-        Assert.DoesNotContain(node.Log, line => line.Contains("tried to replace", StringComparison.Ordinal));
+        Assert.DoesNotContain(node.Log, line => line.Contains("tried to", StringComparison.Ordinal));
     }
 
     private NodeDouble Start(string command)
     {
         File.WriteAllText(Path.Join(_folder.Folder, "other.db"), "something else");
         File.CreateSymbolicLink(Path.Join(_folder.Folder, "link.db"), "app.db");
-        return _folder.Start("sh", "-c", command);
+        return _folder.Start(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3, sys
+            c = sqlite3.connect("app.db", isolation_level=None)
+            c.execute("create table t(a)")
+            os.system(sys.argv[1])
+            """,
+            command
+        );
     }
 }

@@ -54,6 +54,7 @@ public sealed class WriteCallTests : IDisposable
                 print("committed", flush=True)
             except sqlite3.Error:
                 print("failed", flush=True)
+        c.close()
         """;
 
     // Makes each change to the file in the first argument, and prints those whose result isn't the second argument.
@@ -61,8 +62,9 @@ public sealed class WriteCallTests : IDisposable
         import ctypes, errno, fcntl, os, subprocess, sys
         name, expected = sys.argv[1:]
         if name.startswith("app.db"):
-            fill = "import sqlite3; sqlite3.connect('app.db').execute('create table t as select randomblob(50000)')"
-            subprocess.run([sys.executable, "-c", fill], check=True)
+            fill = "import sqlite3; c = sqlite3.connect('app.db'); c.execute('create table t as select zeroblob(9999)')"
+            user = subprocess.Popen([sys.executable, "-c", fill + "; input('.')"], stdin=-1, stdout=-1, stderr=-3)
+            user.stdout.read(1)
         else:
             open(name, "wb").write(bytes(50000))
         open("source", "wb").write(b"x" * 8240)
@@ -83,7 +85,7 @@ public sealed class WriteCallTests : IDisposable
             "dup2": lambda: os.dup2(fd, 50),
             "write of frames": lambda: os.write(fd, b"x" * 8240),
             "writev": lambda: os.writev(fd, [b"x" * 50, b"y"]),
-            "pwrite64": lambda: os.pwrite(fd, b"junk", 100),
+            "pwrite64": lambda: os.pwrite(fd, b"garbage", 100),
             "pwritev2": lambda: os.pwritev(fd, [page], 0, os.RWF_DSYNC),
             "pwritev2 that appends": lambda: os.pwritev(fd, [page], 56, os.RWF_APPEND),
             "sendfile": lambda: os.sendfile(fd, source, 0, 100),
@@ -123,23 +125,6 @@ public sealed class WriteCallTests : IDisposable
         foreach (string call in (string[])["pwritev", "pwritev2", "pwritev2-position", "write", "writev"])
         {
             // A commit that isn't held would succeed although the node refuses it.
-            node.IsRefusing = true;
-            Assert.Equal((call, "failed"), (call, node.Ask(call)));
-            node.IsRefusing = false;
-            Assert.Equal((call, "committed"), (call, node.Ask(call)));
-        }
-
-        Finish(node);
-    }
-
-    [Fact]
-    public void Commits_are_held_in_a_process_that_cannot_get_a_watched_descriptor()
-    {
-        using NodeDouble node = _folder.Start("sh", "-c", "ulimit -n 100; exec python3 -c \"$0\" app.db", Writer);
-        node.WaitFor(() => node.Output == "ready\n");
-
-        foreach (string call in (string[])["pwrite64", "pwritev", "pwritev2", "pwritev2-position", "write"])
-        {
             node.IsRefusing = true;
             Assert.Equal((call, "failed"), (call, node.Ask(call)));
             node.IsRefusing = false;

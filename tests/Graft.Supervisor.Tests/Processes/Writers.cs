@@ -5,7 +5,8 @@ internal static class Writers
 {
     /// <summary>
     /// Three concurrent writers, one of which is killed and replaced every few milliseconds. Arguments: a number unique
-    /// to this run, and the duration in seconds. Each line of "confirmed" is a transaction that SQLite acknowledged.
+    /// to this run, the duration in seconds, and optionally SQL for each new connection. Each line of "confirmed" is a
+    /// transaction that SQLite acknowledged.
     /// </summary>
     internal const string Killed = """
         import os, random, signal, sqlite3, sys, time
@@ -15,6 +16,7 @@ internal static class Writers
             c = sqlite3.connect("app.db", timeout=60, isolation_level=None)
             c.execute("pragma synchronous=%s" % random.choice(["off", "normal", "full"]))
             c.execute("pragma cache_size=%d" % random.choice([5, 2000]))
+            for sql in sys.argv[3:]: c.executescript(sql)
             confirmed = os.open("confirmed", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
             c.execute("begin immediate")
             c.execute("create table if not exists a(who int, n int, primary key(who, n)) without rowid")
@@ -57,7 +59,9 @@ internal static class Writers
         print(who - first)
         """;
 
-    /// <summary>All kinds of transactions, on two databases. The argument is the seed.</summary>
+    /// <summary>
+    /// All kinds of transactions, on two databases. The arguments are the seed, and optionally SQL to run first.
+    /// </summary>
     internal const string Mixed = """
         import random, sqlite3, sys
 
@@ -66,6 +70,7 @@ internal static class Writers
         c = sqlite3.connect("app.db", timeout=60, isolation_level=None)
         c.execute("attach 'second.db' as second")
         c.execute("pragma cache_size=%d" % r.choice([10, 50, 2000]))
+        for sql in sys.argv[2:]: c.executescript(sql)
         for schema in "main", "second":
             c.execute("create table if not exists %s.t(id integer primary key, who int, a text, b blob)" % schema)
         c.execute("create index if not exists main.ta on t(a)")

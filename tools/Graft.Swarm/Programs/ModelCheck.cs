@@ -12,6 +12,4 @@ internal static class ModelCheck
             throw new InvalidOperationException($"invariant violated: {what}");
         }
     }
-
-    internal static void Same(object? expected, object? found) => True(ReferenceEquals(expected, found));
 }

@@ -2,10 +2,7 @@ using System.Buffers.Binary;
 
 namespace Graft.Swarm;
 
-/// <summary>
-/// Expands the SQLite model's pages, each represented by one number, into full pages. A page that can't be derived from
-/// a single number is torn.
-/// </summary>
+/// <summary>Expands a number into a database page.</summary>
 internal static class ModelPage
 {
     internal const int Size = 512;
@@ -43,27 +40,5 @@ internal static class ModelPage
             BinaryPrimitives.WriteUInt16BigEndian(to[PageSizeAt..], Size);
             BinaryPrimitives.WriteUInt32BigEndian(to[PagesAt..], pages);
         }
-    }
-
-    /// <summary>Reads a page's content and verifies that the page is intact.</summary>
-    internal static ulong Read(uint number, uint pages, ReadOnlySpan<byte> from)
-    {
-        ulong content = BinaryPrimitives.ReadUInt64LittleEndian(from[ContentAt..]);
-        Span<byte> whole = stackalloc byte[Size];
-        Write(number, content, pages, whole);
-        ModelCheck.True(whole.SequenceEqual(from), $"page {number} of {pages} must be a page that SQLite wrote");
-        return content;
-    }
-
-    /// <summary>Returns all pages as the bytes of a file.</summary>
-    internal static byte[] WriteFile(ReadOnlySpan<ulong> contents)
-    {
-        byte[] file = new byte[contents.Length * Size];
-        for (int place = 0; place < contents.Length; place++)
-        {
-            Write((uint)place + 1, contents[place], (uint)contents.Length, file.AsSpan(place * Size, Size));
-        }
-
-        return file;
     }
 }

@@ -15,17 +15,17 @@ namespace Graft.Swarm;
 /// The next event, and the step at which a process exits, are chosen at random. Other simulated clients continue
 /// concurrently. The whole run stops when this client's process does.
 /// </remarks>
-internal sealed class ProgramWorld : IHeldWrites, INodeLink
+internal sealed class ProgramWorld : INodeLink
 {
-    private const int WritersMax = 4;
-
     private readonly MultiStepClient _client;
     private readonly PageRun _run;
     private readonly string _name;
     private readonly DialoguePageWriter _log;
     private readonly Action<string, byte[]> _onConfirmed;
-    private readonly ModelFiles _files;
-    private readonly List<ModelWriter> _writers = [];
+    private readonly ModelMachine _machine;
+
+    // Answers the guard's audits.
+    private readonly ModelReplica _replica;
     private readonly Queue<(MessageHeader Header, byte[] Body)> _messages = new();
     private Task _delivery = Task.CompletedTask;
     private PageCommit? _commit;
@@ -52,14 +52,14 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     )
     {
         (_client, _run, _name, _log, _onConfirmed) = (client, run, name, log, onConfirmed);
-        Random = new Random(client.Random.Next(0, int.MaxValue - 1));
-        _files = new ModelFiles(file);
-        Guard = new DatabaseGuard(0, _files, this, this, isCopied: file.Length > 0);
+        _replica = new ModelReplica(file) { PageSize = ModelPage.Size };
+        _machine = new ModelMachine(new Random(client.Random.Next(0, int.MaxValue - 1)), file, this)
+        {
+            PageSize = ModelPage.Size,
+            HasOutsiders = client.Random.Chance(200),
+            Confirmed = Confirm,
+        };
     }
-
-    internal Random Random { get; }
-
-    internal DatabaseGuard Guard { get; }
 
     /// <summary>
     /// Whether the run is over, because another run may write or the outcome of a commit is unknown. All its processes
@@ -67,18 +67,19 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     /// </summary>
     internal bool IsOver { get; private set; }
 
-    internal bool MayBeginLogAnew { get; set; } = true;
+    private Random Random => _machine.Random;
 
-    private ModelDatabase Database => _files.Database;
+    private DatabaseGuard Guard => _machine.Guard;
 
     /// <summary>Runs the application for a number of turns.</summary>
     internal async Task WorkAsync(int turns)
     {
         for (; turns > 0 && !IsOver; turns--)
         {
-            for (int steps = Random.Next(1, 12); steps > 0 && !IsOver; steps--)
+            for (int steps = Random.Next(1, 40); steps > 0 && !IsOver; steps--)
             {
-                Step();
+                _machine.Step();
+                IsOver |= Guard.HasFailed;
             }
 
             BeginDelivery();
@@ -89,56 +90,23 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     /// <summary>Terminates all processes and gives the guard time to bring the replica up to date.</summary>
     internal async Task EndAsync()
     {
-        _writers.ForEach(static writer => writer.End());
-        _writers.Clear();
-        if (!Database.HasState)
-        {
-            Database.Restore();
-        }
-
+        _machine.KillAll();
         Guard.SetMajority(true);
         for (int turn = 0; turn < 20 && !IsOver; turn++)
         {
             Guard.Send();
             BeginDelivery();
             await _delivery;
-            Guard.Poll();
+            _machine.Poll(1000);
+            IsOver |= Guard.HasFailed;
         }
 
-        if (!IsOver && _failed == 0)
+        if (!IsOver && _failed == 0 && _machine.ReadAtRest() is { } database)
         {
             ModelCheck.True(!Guard.IsUnsettled, "the guard must have no pending work after the application exits");
-            Confirm();
+            Confirm(database);
         }
     }
-
-    internal ulong Draw() => (ulong)Random.NextInt64(1, long.MaxValue);
-
-    /// <summary>
-    /// Receives the model's trace messages and ignores them. Only the supervisor's own tests print them.
-    /// </summary>
-    internal void Note(string what) => _ = what;
-
-    /// <summary>Called when SQLite reports a successful commit to the application.</summary>
-    internal void Confirm()
-    {
-        if (_committed is not null)
-        {
-            _onConfirmed(_committed, ModelPage.WriteFile(Database.ReadAll()));
-        }
-    }
-
-    public bool IsHeld(in HeldWrite write) => Find(write) is not null;
-
-    public bool TryReadPage(in HeldWrite write, Span<byte> page)
-    {
-        _files.ReadHeld(write.Frame, Find(write)!.Call!.Value.Page, page);
-        return true;
-    }
-
-    public bool Continue(in HeldWrite write) => Answer(write, true);
-
-    public void Fail(in HeldWrite write) => Answer(write, false);
 
     public ulong TakeNumber() => ++_number;
 
@@ -146,60 +114,28 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
     {
         _reserved = new byte[length];
         body = _reserved;
-        return length == 0 || Random.Next(4) != 0;
+        return Random.Next(4) != 0;
     }
 
     public void Send(in MessageHeader header) => _messages.Enqueue((header, _reserved));
 
-    private void Step()
+    public void Post(in MessageHeader header, ReadOnlySpan<byte> body)
     {
-        switch (Random.Next(100))
+        if (header.Kind == (byte)SupervisorMessage.Dropped)
         {
-            case < 4 when _writers.Count < WritersMax:
-                _writers.Add(new ModelWriter(Database, this, isOutside: false));
-                break;
-            case < 6 when _writers.Count > 0:
-                _writers[Random.Next(_writers.Count)].End();
-                break;
-            case < 8 when Database.HasState:
-                Database.Checkpoint();
-                break;
-            case < 14:
-                Guard.Poll();
-                break;
-            case < 15:
-                Guard.SetMajority(Random.Next(3) != 0);
-                break;
-            case < 22:
-                Guard.Send();
-                break;
-            default:
-                if (_writers.Count > 0)
-                {
-                    _writers[Random.Next(_writers.Count)].Step();
-                }
-
-                break;
+            _messages.Enqueue((header, []));
         }
-
-        _writers.RemoveAll(static writer => writer.IsDone);
     }
 
-    private ModelWriter? Find(in HeldWrite write)
-    {
-        ulong id = write.Id;
-        return _writers.Find(writer => writer.Call?.Write.Id == id && writer.Answer is null);
-    }
+    public void Log(LogLevel level, string line) => ModelCheck.True(_machine.WasDisturbed, line);
 
-    private bool Answer(in HeldWrite write, bool isAllowed)
+    // Called when SQLite reports a successful commit to the application.
+    private void Confirm(byte[] database)
     {
-        if (Find(write) is not { } held)
+        if (_committed is not null && !_machine.WasDisturbed)
         {
-            return false;
+            _onConfirmed(_committed, database);
         }
-
-        held.Answer = isAllowed;
-        return true;
     }
 
     private void BeginDelivery()
@@ -219,10 +155,18 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
             {
                 IsOver |= _commit is { } cut && await cut.DropAsync() == PageOutcome.RunIsOver;
                 _commit = null;
+                _replica.Discard();
                 continue;
             }
 
-            bool isLast = header.Flags == MessageHeader.Yes;
+            bool isLast = (header.Flags & MessageHeader.Yes) != 0;
+            _replica.Add(message.Body);
+            if (header.Kind == (byte)SupervisorMessage.Audit)
+            {
+                ModelCheck.True(!isLast || Guard.Decide(header.Number, _replica.Audit()));
+                continue;
+            }
+
             PageOutcome outcome =
                 header.Number == _failed ? PageOutcome.Refused : await SendAsync(header.Number, message.Body, isLast);
             IsOver |= outcome == PageOutcome.RunIsOver;
@@ -238,7 +182,17 @@ internal sealed class ProgramWorld : IHeldWrites, INodeLink
             if (isLast && !IsOver)
             {
                 _commit = null;
-                _committed = outcome == PageOutcome.Done ? _log.LastName : _committed;
+                if (outcome == PageOutcome.Done)
+                {
+                    _committed = _log.LastName;
+                    _replica.Commit();
+                    ModelCheck.True(
+                        _machine.IsExpected(_replica.Bytes),
+                        "the log must have a state that SQLite committed"
+                    );
+                }
+
+                _replica.Discard();
                 ModelCheck.True(Guard.Decide(header.Number, outcome == PageOutcome.Done));
             }
         }

@@ -1,0 +1,10 @@
+namespace Graft.Supervisor;
+
+/// <summary>How a <see cref="DatabaseGuard"/> identifies its database to the node.</summary>
+/// <param name="Position">The database field of the message headers.</param>
+/// <param name="Name">The database's path in the replicated tree.</param>
+/// <param name="IsReplicated">Whether the cluster has the pages of the main file. If not, all are sent first.</param>
+/// <param name="IsOldNode">
+/// Whether the node speaks protocol 1, which has neither audits nor changes of the page size.
+/// </param>
+internal sealed record GuardSettings(byte Position, byte[] Name, bool IsReplicated, bool IsOldNode = false);

@@ -1,0 +1,177 @@
+using System.Collections;
+using System.Text;
+
+namespace Graft.Supervisor;
+
+/// <summary>Responds to suspended calls on database files, and opens those files on the application's behalf.</summary>
+/// <param name="listener">The source of the calls.</param>
+/// <param name="report">Receives the explanation when a process can't be given a descriptor.</param>
+internal sealed unsafe class HeldCalls(CallListener listener, Action<string> report) : IHeldCalls
+{
+    private const int AccessMode = 3;
+
+    private readonly CallerStatus _own = CallerStatus.OfSupervisor();
+    private readonly CallerStatus _caller = new();
+    private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
+    private readonly BitArray _issued = new(WatchedDescriptors.End);
+
+    public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
+
+    public bool TryRead(in HeldCall call, Span<byte> bytes) =>
+        call.Vectors == 0
+            ? CallListener.TryReadMemory(call.Process, call.Address, bytes)
+            : listener.TryGather(call.Process, call.Address, call.Vectors, bytes);
+
+    public bool Continue(in HeldCall call) => listener.Continue(call.Id);
+
+    public void Complete(in HeldCall call, long result) =>
+        _ = result < 0 ? listener.Finish(call.Id, (int)-result) : listener.Return(call.Id, result);
+
+    public bool TryOpenWatched(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file)
+    {
+        // SQLite never opens a file write-only or for appending, but applications do so to make sure that the file
+        // exists. They get a read-only descriptor.
+        bool isWritable = (call.Flags & (AccessMode | Linux.Append)) == Linux.ReadWrite;
+        int flags = (call.Flags & ~(AccessMode | Linux.Append)) | (isWritable ? Linux.ReadWrite : 0);
+        path.CopyTo(_path);
+        _path[path.Length] = 0;
+        file = default;
+        int source = _caller.TryRead(call.Process) ? OpenAsCaller(flags, call.Mode) : -Linux.InputOutput;
+        int error = -source;
+        if (source >= 0)
+        {
+            file = Linux.Examine(source).Identity;
+            error = isWritable
+                ? ReturnWatched(call, source, path)
+                : listener.AddDescriptor(call.Id, source, 0, call.Flags, isResponse: true);
+            Linux.Call(SystemCall.Close, source);
+        }
+
+        if (error != 0)
+        {
+            listener.Finish(call.Id, error);
+        }
+
+        return error == 0;
+    }
+
+    /// <summary>Returns whether any process has ever received a database's file under this number.</summary>
+    internal bool WasIssued(int descriptor) => descriptor is >= 0 and < WatchedDescriptors.End && _issued[descriptor];
+
+    // The raw system calls change the credentials of the calling thread only.
+    private static bool TryAssume(CallerStatus identity)
+    {
+        ReadOnlySpan<uint> groups = identity.ReadGroups();
+        bool hasGroups;
+        fixed (uint* start = groups)
+        {
+            hasGroups = Linux.Call(SystemCall.SetGroups, groups.Length, (nint)start) == 0;
+        }
+
+        // These calls report no errors, and return the previous value.
+        Linux.Call(SystemCall.SetFileGroup, (nint)identity.Group);
+        Linux.Call(SystemCall.SetFileUser, (nint)identity.User);
+        return hasGroups
+            && Linux.Call(SystemCall.SetFileGroup, -1) == (nint)identity.Group
+            && Linux.Call(SystemCall.SetFileUser, -1) == (nint)identity.User;
+    }
+
+    // Returns the descriptor or a negated errno value.
+    private int OpenAsCaller(int flags, int mode)
+    {
+        if (
+            _caller.User == _own.User
+            && _caller.Group == _own.Group
+            && _caller.ReadGroups().SequenceEqual(_own.ReadGroups())
+        )
+        {
+            return Open(flags, mode);
+        }
+
+        int result = TryAssume(_caller) ? Open(flags, mode) : -Linux.AccessDenied;
+        TryAssume(_own);
+        return result;
+    }
+
+    private int Open(int flags, int mode)
+    {
+        // The kernel applies the supervisor's umask, which can't be changed because all threads share it. So remove
+        // the bits that only the caller masks, and afterwards add those that only the supervisor masks.
+        const int ModeBits = 0xFFF;
+        int callerMask = _caller.Umask;
+        int ownMask = _own.Umask;
+        mode &= ModeBits;
+        bool needsMode =
+            (flags & Linux.Create) != 0
+            && (mode & ownMask & ~callerMask) != 0
+            && !Linux.TryExamine(_path, isLink: true, out _);
+        fixed (byte* path = _path)
+        {
+            int file = (int)
+                Linux.Call(SystemCall.Open, (nint)path, flags | Linux.CloseOnExecute, mode & ~(callerMask & ~ownMask));
+            if (file >= 0 && needsMode)
+            {
+                Linux.Call(SystemCall.FileMode, file, mode & ~callerMask);
+            }
+
+            return file >= 0 ? file : -Linux.Error;
+        }
+    }
+
+    // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
+    private int ReturnWatched(in HeldCall call, int source, ReadOnlySpan<byte> path)
+    {
+        int error = Linux.BadDescriptor;
+        if (WatchedDescriptors.TryFindFree(call.Process, out int target))
+        {
+            _issued[target] = true;
+            error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
+            error = error == Linux.BadDescriptor ? ReturnAboveLimit(call, source, target) : error;
+        }
+
+        if (error != Linux.BadDescriptor)
+        {
+            return error;
+        }
+
+        if (IsHeld(call))
+        {
+            report(
+                $"The application could not open {Encoding.UTF8.GetString(path)}, because Graft found no usable "
+                    + "descriptor number below the process's hard limit for open files. Raise the limit to 65536 "
+                    + "(ulimit -n, or LimitNOFILE in systemd)."
+            );
+        }
+
+        return Linux.TooManyFiles;
+    }
+
+    // The soft limit for open files applies only when a descriptor is created. Raise the limit for that moment, and
+    // restore it before the caller continues.
+    private int ReturnAboveLimit(in HeldCall call, int source, int target)
+    {
+        const int OpenFiles = 7;
+        ulong* before = stackalloc ulong[2];
+        ulong* raised = stackalloc ulong[2];
+        if (Linux.Call(SystemCall.Limit, call.Process, OpenFiles, 0, (nint)before) != 0)
+        {
+            return Linux.BadDescriptor;
+        }
+
+        raised[0] = (ulong)target + 1;
+        raised[1] = Math.Max(raised[0], before[1]);
+        if (Linux.Call(SystemCall.Limit, call.Process, OpenFiles, (nint)raised) != 0)
+        {
+            return Linux.BadDescriptor;
+        }
+
+        int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: false);
+        Linux.Call(SystemCall.Limit, call.Process, OpenFiles, (nint)before);
+        if (error == 0)
+        {
+            listener.Return(call.Id, target);
+        }
+
+        return error;
+    }
+}

@@ -1,0 +1,51 @@
+namespace Graft.Supervisor;
+
+/// <summary>
+/// Informs the node of the application's calls on files that aren't databases, before each call continues. Inside a
+/// replicated directory that is a hint, and elsewhere a finding.
+/// </summary>
+/// <param name="roots">The replicated directories.</param>
+/// <param name="node">The connection to the node.</param>
+internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
+{
+    private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
+    private readonly CallerStatus _caller = new();
+    private readonly CallerPath _flushed = new();
+    private readonly byte[] _treePath = new byte[2 * CallerPath.LengthMax];
+
+    /// <summary>Records an open that writes to or creates a regular file.</summary>
+    internal void OnOpen(int thread, CallerPath path, in OpenArguments open)
+    {
+        SendHint((open.Flags & Linux.Append) != 0 ? HintKind.OpenedToAppend : HintKind.Opened, thread, path);
+
+        // The application has inherited /dev/stdout, or has opened such a file before.
+        if (!path.IsDescriptor)
+        {
+            _unreplicated.Add(path.Real, path.Status.Kind == FileKind.Regular, open.IsLikeSqlite);
+        }
+    }
+
+    /// <summary>Records an open of a file that may become a database, but may also stay an ordinary file.</summary>
+    internal void OnCandidateOpen(int thread, CallerPath path) => SendHint(HintKind.Opened, thread, path);
+
+    /// <summary>Records that a call truncates a file, or gives a file this name.</summary>
+    internal void OnWrite(CallerPath path) => _unreplicated.Add(path.Real, exists: false, isLikeSqlite: false);
+
+    internal void OnRemove(int thread, CallerPath path) => SendHint(HintKind.Removing, thread, path);
+
+    internal void OnFlush(int thread, int descriptor, in FileStatus file)
+    {
+        if (roots.HasDirectories && _flushed.TryResolveDescriptor(thread, descriptor, file))
+        {
+            SendHint(HintKind.Synced, thread, _flushed);
+        }
+    }
+
+    private void SendHint(HintKind hint, int thread, CallerPath path)
+    {
+        if (roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
+        {
+            node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length));
+        }
+    }
+}

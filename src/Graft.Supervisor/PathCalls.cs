@@ -1,0 +1,222 @@
+using System.Text;
+
+namespace Graft.Supervisor;
+
+/// <summary>Handles the intercepted calls that refer to files by path.</summary>
+/// <param name="listener">The source of the calls.</param>
+/// <param name="databases">Decides the calls on database files.</param>
+/// <param name="roots">The replicated directories.</param>
+/// <param name="files">Is notified of the calls on other files.</param>
+/// <param name="refusals">Fails unsupported calls.</param>
+internal sealed class PathCalls(
+    CallListener listener,
+    IGuardedDatabases databases,
+    RunRoots roots,
+    OrdinaryFiles files,
+    CallRefusals refusals
+)
+{
+    private readonly CallerPath _path = new();
+    private readonly CallerPath _target = new();
+
+    internal void Open(in Notification call)
+    {
+        OpenArguments open = OpenArguments.Read(call);
+        bool writes = (open.Flags & (Linux.WriteOnly | Linux.ReadWrite | Linux.Truncate)) != 0;
+        bool creates = (open.Flags & Linux.Create) != 0;
+        bool isExclusive = (open.Flags & Linux.CreateNew) == Linux.CreateNew;
+        PathOutcome outcome =
+            (writes || creates) && (open.Flags & (Linux.PathOnly | Linux.DirectoryOnly)) == 0
+                ? _path.Resolve(call.Process, open)
+                : PathOutcome.Invalid;
+        bool exists = outcome == PathOutcome.Exists;
+        if (outcome == PathOutcome.Hidden && open.IsLikeSqlite)
+        {
+            refusals.RefuseHidden(call, Linux.AccessDenied);
+            return;
+        }
+
+        if (exists ? isExclusive || _path.Status.Kind != FileKind.Regular : outcome != PathOutcome.Missing)
+        {
+            Pass(call, outcome);
+            return;
+        }
+
+        if (writes && TryFind(_path, open.Flags, out int database, out FileRole role))
+        {
+            if ((open.Flags & Linux.Truncate) == 0 && !(isExclusive && role == FileRole.Main))
+            {
+                if (role == FileRole.Main && !databases.IsPromoted(database))
+                {
+                    files.OnCandidateOpen(call.Process, _path);
+                }
+
+                databases.Handle(
+                    database,
+                    new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)
+                );
+                return;
+            }
+
+            if (!TryRelease(call, _path))
+            {
+                return;
+            }
+        }
+
+        if (exists ? writes : creates)
+        {
+            files.OnOpen(call.Process, _path, open);
+        }
+
+        listener.Continue(call.Id);
+    }
+
+    internal void Truncate(in Notification call)
+    {
+        PathOutcome outcome = _path.Resolve(call.Process, Linux.WorkingDirectory, call.Argument0, followsLink: true);
+        if (outcome != PathOutcome.Exists || _path.Status.Kind != FileKind.Regular)
+        {
+            Pass(call, outcome);
+        }
+        else if (TryRelease(call, _path))
+        {
+            files.OnWrite(_path);
+            listener.Continue(call.Id);
+        }
+    }
+
+    internal void Unlink(in Notification call, int directory, ulong path)
+    {
+        PathOutcome outcome = _path.Resolve(call.Process, directory, path, followsLink: false);
+        if (outcome != PathOutcome.Exists || _path.Status.Kind == FileKind.Directory)
+        {
+            Pass(call, outcome);
+        }
+        else if (TryFind(_path, 0, out int database, out FileRole role) && role != FileRole.Main)
+        {
+            databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Unlink, role));
+        }
+        else if (MayReplace(call, _path) && TryRelease(call, _path))
+        {
+            files.OnRemove(call.Process, _path);
+            listener.Continue(call.Id);
+        }
+    }
+
+    // The kernel refuses to remove a directory that contains a database or a replicated directory.
+    internal void RemoveDirectory(in Notification call, int directory, ulong path)
+    {
+        if (roots.HasDirectories && _path.Resolve(call.Process, directory, path, false) == PathOutcome.Exists)
+        {
+            if (roots.IsRoot(_path.Real))
+            {
+                refusals.RefuseRedirection(call, _path.Real);
+                return;
+            }
+
+            files.OnRemove(call.Process, _path);
+        }
+
+        listener.Continue(call.Id);
+    }
+
+    /// <param name="call">The call.</param>
+    /// <param name="from">The old name, as a directory descriptor and the address of a path.</param>
+    /// <param name="to">The new name.</param>
+    /// <param name="flags">The flags of <c>renameat2</c>.</param>
+    internal void Rename(
+        in Notification call,
+        (int Directory, ulong Path) from,
+        (int Directory, ulong Path) to,
+        ulong flags
+    )
+    {
+        const ulong DoNotReplace = 1;
+        PathOutcome outcome = _path.Resolve(call.Process, from.Directory, from.Path, followsLink: false);
+        if (outcome != PathOutcome.Exists)
+        {
+            Pass(call, outcome);
+            return;
+        }
+
+        outcome = _target.Resolve(call.Process, to.Directory, to.Path, followsLink: false);
+        if (outcome == PathOutcome.Exists ? (flags & DoNotReplace) != 0 : outcome != PathOutcome.Missing)
+        {
+            Pass(call, outcome);
+        }
+        else if (
+            MayReplace(call, _path)
+            && MayReplace(call, _target)
+            && TryRelease(call, _path)
+            && TryRelease(call, _target)
+        )
+        {
+            files.OnRemove(call.Process, _path);
+            files.OnWrite(_target);
+            listener.Continue(call.Id);
+        }
+    }
+
+    // If opened through a hard link, a database would get a second journal or WAL that the supervisor doesn't watch.
+    internal void Link(
+        in Notification call,
+        (int Directory, ulong Path) from,
+        (int Directory, ulong Path) to,
+        bool followsLink
+    )
+    {
+        PathOutcome outcome = _path.Resolve(call.Process, from.Directory, from.Path, followsLink);
+        if (
+            outcome == PathOutcome.Exists
+            && databases.TryFind(_path.Status.Identity, out int database, out _)
+            && databases.IsPromoted(database)
+        )
+        {
+            refusals.RefuseChange(call, databases.PathOf(database), "a hard link");
+            return;
+        }
+
+        if (_target.Resolve(call.Process, to.Directory, to.Path, followsLink: false) == PathOutcome.Missing)
+        {
+            files.OnWrite(_target);
+        }
+
+        Pass(call, outcome);
+    }
+
+    // A call whose target is unknown might refer to a database, so it must fail.
+    private void Pass(in Notification call, PathOutcome outcome) =>
+        _ = outcome == PathOutcome.Unknown ? listener.Finish(call.Id, Linux.TooManyFiles) : listener.Continue(call.Id);
+
+    // An existing hard link or a bind mount gives a database another path, so the identity is checked too.
+    private bool TryFind(CallerPath path, int openFlags, out int database, out FileRole role) =>
+        (!path.Real.IsEmpty && databases.TryFind(path.Real, openFlags, out database, out role))
+        || (databases.TryFind(path.Status.Identity, out database, out role) && databases.IsPromoted(database));
+
+    // Refuses the call and returns false if the path leads to a replicated directory or a named database.
+    private bool MayReplace(in Notification call, CallerPath path)
+    {
+        bool leadsToRoot = path.Status.Kind is FileKind.Directory or FileKind.Link && roots.LeadsToRoot(path.Real);
+        if (leadsToRoot)
+        {
+            refusals.RefuseRedirection(call, path.Real);
+        }
+
+        return !leadsToRoot;
+    }
+
+    // Refuses the call and returns false if the path belongs to a database that is in use, or contains one.
+    private bool TryRelease(in Notification call, CallerPath path)
+    {
+        bool isReleased = TryFind(path, 0, out int database, out _)
+            ? databases.TryRelease(Encoding.UTF8.GetBytes(databases.PathOf(database)))
+            : path.Real.IsEmpty || databases.TryRelease(path.Real);
+        if (!isReleased)
+        {
+            refusals.RefuseReplacement(call, path.Real);
+        }
+
+        return isReleased;
+    }
+}

@@ -1,0 +1,73 @@
+using Graft.Testing;
+
+namespace Graft.EndToEnd.Tests.Programs;
+
+/// <summary>Tests <c>graft run --run-as</c>, started as root.</summary>
+[Trait("Tier", "All")]
+public sealed class RunAsTests : IDisposable
+{
+    private readonly string _root;
+
+    public RunAsTests()
+    {
+        Prerequisite.RequireLinuxX64();
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can run as another user.");
+        _root = Directory.CreateTempSubdirectory("graft-run-as-").FullName;
+        new DirectoryInfo(_root).UnixFileMode |= UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+        Directory.CreateDirectory(Path.Join(_root, "volume"));
+    }
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task The_node_and_the_application_run_as_the_user_who_gets_the_empty_directories()
+    {
+        string output = await RunAsync(
+            "echo \"is $(id -u):$(id -G) $HOME $(stat -c %u /proc/$PPID data volume . | xargs) end\"; exec sleep 600",
+            until: " end"
+        );
+
+        Assert.Contains("is 4000:4001 / 4000 4000 4000 0 end", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Existing_data_keeps_its_owner()
+    {
+        await File.WriteAllTextAsync(Path.Join(_root, "volume", "old"), "", TestContext.Current.CancellationToken);
+
+        string output = await RunAsync("true", until: "chown -R");
+
+        Assert.Contains("chown -R 4000:4001", output, StringComparison.Ordinal);
+    }
+
+    private async Task<string> RunAsync(string script, string until)
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        string node = $"{PageSession.FindPort()}";
+        await using var machine = new ProgramMachine(
+            _root,
+            [
+                "run",
+                "-c",
+                node,
+                "--run-as",
+                "4000:4001",
+                "--data",
+                "data",
+                "--database",
+                "volume/a.db",
+                "--",
+                "sh",
+                "-c",
+                script,
+            ]
+        );
+        machine.Start();
+        while (!machine.Said.Contains(until, StringComparison.Ordinal))
+        {
+            await Task.Delay(50, bound.Token);
+        }
+
+        return machine.Said;
+    }
+}

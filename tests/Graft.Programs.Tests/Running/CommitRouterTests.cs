@@ -1,0 +1,178 @@
+using System.Net.Sockets;
+using System.Text;
+using Graft.Consensus;
+using Graft.DatabasePages;
+using Graft.DatabasePages.Tests;
+using Graft.Storage;
+using Graft.Supervisor;
+using Graft.Testing;
+
+namespace Graft.Programs.Tests;
+
+/// <summary>Tests how the node handles the supervisor's messages about databases.</summary>
+public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBarrier, IRunControl
+{
+    private const string Name = "data/app.db";
+    private const int Last = MessageHeader.Yes;
+    private const int MayBeUnchanged = PagesMessage.MayBeUnchanged;
+
+    private readonly PageStateMachine _machine = new(
+        new PageOptions
+        {
+            Directory = "/",
+            Disk = new MemoryDisk(),
+            Inline = true,
+        },
+        TimeProvider.System
+    );
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("graft-");
+    private readonly Socket _supervisor = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly SeededRandom _random = new(1);
+    private readonly List<string> _events = [];
+    private DirectLog _log = null!;
+    private SupervisorLink _link = null!;
+    private CommitRouter _router = null!;
+    private string? _barrierFailure;
+    private ulong _number;
+    private byte[] _first = [];
+    private byte[] _second = [];
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(new UnixDomainSocketEndPoint(Path.Join(_folder.FullName, "node")));
+        listener.Listen();
+        await _supervisor.ConnectAsync(listener.LocalEndPoint!, Cancellation);
+        _link = new SupervisorLink(await listener.AcceptAsync(Cancellation));
+        await _machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), ProgramNode.Pages));
+        _log = new DirectLog(_machine);
+        await _log.WriteAsync(PageCommand.Switch, Cancellation);
+        PageRun run = await new PageLog(_log, TimeProvider.System).BeginRunAsync(Cancellation);
+        var databases = new RunDatabases(_machine, [], [], _ => this, _events.Add) { Barrier = this };
+        _router = new CommitRouter(run, databases, _link, this, _events.Add);
+
+        (_first, _second) = (Transaction.DrawFirstPage(_random, 2), Transaction.DrawPage(_random));
+        var database = new DatabaseMessage(Transaction.PageSize, new(0x180, 33, 34), Encoding.UTF8.GetBytes(Name));
+        await SendAsync(SupervisorMessage.Database, 0, database.Encode());
+        Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last, (1, _first), (2, _second)));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _router.DisposeAsync();
+        await _machine.DisposeAsync();
+        _link.Dispose();
+        _supervisor.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    [Fact]
+    public void A_new_database_has_its_mode_and_owner_before_its_first_commit_is_confirmed()
+    {
+        Assert.True(_machine.Tree.TryFind(TreePath.Of(Name), out TreeEntry entry));
+
+        Assert.Equal(new EntryAttributes(0x180, 33, 34, 0), entry.Attributes);
+    }
+
+    [Fact]
+    public async Task A_commit_that_changes_nothing_needs_neither_a_log_entry_nor_the_barrier()
+    {
+        ulong before = _log.Last;
+        _barrierFailure = "unused";
+
+        Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (1, _first), (2, _second)));
+
+        Assert.Equal(before, _log.Last);
+    }
+
+    [Fact]
+    public async Task A_commit_is_completed_even_if_its_last_part_is_unchanged()
+    {
+        byte[] changed = Transaction.DrawFirstPage(_random, 2);
+
+        await SendPagesAsync(SupervisorMessage.Pages, MayBeUnchanged, (1, changed));
+        Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (2, _second)));
+
+        Assert.True(await ExchangeAsync(SupervisorMessage.Audit, Last, (1, changed), (2, _second)));
+    }
+
+    [Fact]
+    public async Task A_commit_is_rejected_with_the_reason_if_the_barrier_fails()
+    {
+        _barrierFailure = "An upload is unreadable.";
+
+        await SendPagesAsync(SupervisorMessage.Pages, 0, (1, Transaction.DrawFirstPage(_random, 2)));
+        Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last, (2, Transaction.DrawPage(_random))));
+
+        Assert.Equal([_barrierFailure], _events);
+        Assert.True(await ExchangeAsync(SupervisorMessage.Audit, Last, (1, _first), (2, _second)));
+    }
+
+    [Fact]
+    public async Task An_audit_fails_if_any_part_differs()
+    {
+        await SendPagesAsync(SupervisorMessage.Audit, 0, (1, Transaction.DrawFirstPage(_random, 2)));
+
+        Assert.False(await ExchangeAsync(SupervisorMessage.Audit, Last, (2, _second)));
+        Assert.True(await ExchangeAsync(SupervisorMessage.Audit, Last, (2, _second)));
+    }
+
+    [Fact]
+    public async Task A_foreign_file_is_marked_before_the_run_ends()
+    {
+        await SendAsync(SupervisorMessage.Foreign, 0, Encoding.UTF8.GetBytes($"{Name}\0It differs."));
+
+        Assert.Equal([Name, $"foreign {Name}: It differs."], _events);
+    }
+
+    void ICommitObserver.Add(ReadOnlySpan<uint> numbers, ReadOnlySpan<byte> pages) { }
+
+    void ICommitObserver.Commit(uint size) { }
+
+    void ICommitObserver.Discard() { }
+
+    ValueTask<string?> IFileBarrier.WaitAsync(CancellationToken cancellation) => ValueTask.FromResult(_barrierFailure);
+
+    void IRunControl.Foreign(string path, string reason) => _events.Add($"foreign {path}: {reason}");
+
+    void IRunControl.Fail(string reason) => _events.Add($"failed: {reason}");
+
+    // Sends the last part, and returns the decision.
+    private async Task<bool> ExchangeAsync(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
+    {
+        await SendPagesAsync(kind, flags, pages);
+        byte[] bytes = new byte[MessageHeader.Size];
+        using CancellationTokenSource limit = HangLimit.Start();
+        Assert.Equal(bytes.Length, await _supervisor.ReceiveAsync(bytes, limit.Token));
+        var decision = MessageHeader.Read(bytes);
+        Assert.Equal(((byte)NodeMessage.Decision, ++_number), (decision.Kind, decision.Number));
+        return decision.Flags == MessageHeader.Yes;
+    }
+
+    private ValueTask SendPagesAsync(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
+    {
+        byte[] body = new byte[PagesMessage.Length(pages.Length, Transaction.PageSize)];
+        PagesMessage.WriteCounts(body, 2, pages.Length);
+        for (int index = 0; index < pages.Length; index++)
+        {
+            PagesMessage.WriteNumber(body, index, pages[index].Number);
+            pages[index].Page.CopyTo(PagesMessage.Page(body, index, pages.Length, Transaction.PageSize));
+        }
+
+        return SendAsync(kind, flags, body);
+    }
+
+    private ValueTask SendAsync(SupervisorMessage kind, int flags, byte[] body)
+    {
+#pragma warning disable CA2000 // The router disposes the message.
+        var message = new ReceivedSupervisorMessage(
+            new MessageHeader(body.Length, (byte)kind, 0, (ushort)flags, _number + 1)
+        );
+#pragma warning restore CA2000
+        body.CopyTo(message.Buffer);
+        return _router.AddAsync(message);
+    }
+}

@@ -1,0 +1,141 @@
+namespace Graft.Supervisor.Tests;
+
+/// <summary>Tests processes whose limits, user or visibility differ from the supervisor's.</summary>
+public sealed class CallerTests : IDisposable
+{
+    private const string Other = "nobody";
+    private const string OnlyRoot = "Only root can run as another user.";
+
+    private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("resource.setrlimit(resource.RLIMIT_NOFILE, (100, 1024))", "(100, 1024)")]
+    [InlineData("resource.setrlimit(resource.RLIMIT_NOFILE, (2000, 4096)); fill(1100)", "(2000, 4096)")]
+    public void Commits_are_held_with_a_low_limit_or_many_open_files(string setup, string limits)
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"""
+            import os, resource
+            def fill(count): [os.dup(0) for _ in range(count)]
+            {setup}
+            {ProgramFolder.Shell}
+            print(resource.getrlimit(resource.RLIMIT_NOFILE))
+            """
+        );
+
+        AssertCommitsAreHeld(node);
+
+        Assert.EndsWith($"{limits}\n", node.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_database_cannot_be_written_if_no_watched_descriptor_is_possible()
+    {
+        RunUnprivileged();
+        using NodeDouble node = _folder.Start("sh", "-c", "ulimit -n 100; exec python3 -c \"$0\"", ProgramFolder.Shell);
+
+        // If SQLite can't open a file for writing, it opens the file read-only.
+        Assert.Equal("attempt to write a readonly database", node.Ask("create table t(a)"));
+
+        node.EndInput();
+        Assert.Equal(0, node.WaitForExit());
+        Assert.Contains(node.Found, static found => found.Text.Contains("ulimit -n", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_process_that_disables_core_dumps_can_write_files_and_databases()
+    {
+        RunUnprivileged();
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"""
+            import ctypes, resource
+            assert ctypes.CDLL(None).prctl(4, 0, 0, 0, 0) == 0
+            assert resource.getrlimit(resource.RLIMIT_CORE) == (0, 0)
+            with open("other", "wb", buffering=0) as file: file.write(bytes(4096))
+            {ProgramFolder.Shell}
+            """
+        );
+
+        AssertCommitsAreHeld(node);
+
+        Assert.Contains(node.Found, static found => found.Text.Contains("PR_SET_DUMPABLE", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_process_that_cannot_be_inspected_can_write_files_but_not_databases()
+    {
+        // Executing a file that the user can't read makes a process undumpable.
+        RunUnprivileged();
+        _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden");
+        using NodeDouble node = _folder.Start(
+            "./hidden",
+            "-c",
+            """
+            import sqlite3
+            with open("other", "wb", buffering=0) as file: print(file.write(bytes(4096)))
+            try: sqlite3.connect("app.db").execute("create table t(a)")
+            except sqlite3.Error: print("refused")
+            """
+        );
+
+        Assert.Equal((0, "4096\nrefused\n"), (node.WaitForExit(), node.Output));
+
+        Assert.Contains(node.Found, static found => found.Text.Contains("--run-as", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_database_is_opened_with_the_callers_user_groups_and_umask()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, OnlyRoot);
+        _folder.Type("sh", "-c", "chgrp 4002 . && chmod 775 . && mkdir closed");
+        using NodeDouble node = _folder.StartWith(
+            ["app.db", "closed/second.db"],
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            os.setgroups([4002]); os.setgid(4001); os.setuid(4000); os.umask(0o006)
+            os.close(os.open("app.db", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o666))
+            sqlite3.connect("app.db").execute("create table t(a)")
+            file = os.stat("app.db")
+            print(file.st_uid, file.st_gid, oct(file.st_mode))
+            try: sqlite3.connect("closed/second.db")
+            except sqlite3.Error as error: print(error)
+            """
+        );
+
+        Assert.Equal(
+            (0, "4000 4001 0o100660\nunable to open database file\n", ""),
+            (node.WaitForExit(), node.Output, node.Errors)
+        );
+
+        node.Copies[0].AssertIs(_folder.Database);
+    }
+
+    private void RunUnprivileged()
+    {
+        if (Environment.IsPrivilegedProcess)
+        {
+            _folder.Type("chown", Other, ".");
+            _folder.User = Other;
+        }
+    }
+
+    private void AssertCommitsAreHeld(NodeDouble node)
+    {
+        Assert.Equal("[]", node.Ask("create table t(a)"));
+        node.IsRefusing = true;
+        Assert.Equal("disk I/O error", node.Ask("insert into t values(1)"));
+        node.IsRefusing = false;
+        Assert.Equal("[]", node.Ask("insert into t values(2)"));
+        node.EndInput();
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+        _folder.AssertCopied();
+    }
+}

@@ -1,0 +1,98 @@
+namespace Graft.Supervisor.Tests;
+
+/// <summary>Tests what the supervisor reports and refuses for replicated directories.</summary>
+public sealed class HintTests : IDisposable
+{
+    private readonly ProgramFolder _folder = new();
+
+    public HintTests()
+    {
+        Directory.CreateDirectory(Path.Join(_folder.Folder, "volume/site"));
+        Directory.CreateSymbolicLink(Path.Join(_folder.Folder, "current"), "volume/site");
+        _folder.Options = ["--files", $"site={_folder.Folder}/current", "--exclude", "*.log"];
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Opens_syncs_and_deletions_are_reported_with_their_tree_paths_and_process()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-B",
+            "-c",
+            """
+            import os, threading
+            def work():
+                os.mkdir("current/a")
+                with open("current/a/../a/new", "x") as file: os.fsync(file)
+                os.symlink("a/target", "current/dangling")
+                open("current/dangling", "a").close()
+                open("current/skipped.log", "w").close()
+                directory = os.open("volume/site/a", os.O_RDONLY)
+                os.rename("new", "renamed", src_dir_fd=directory, dst_dir_fd=directory)
+                os.unlink("current/dangling")
+                os.mkdir("current/b")
+                os.rmdir("current/b/")
+            threading.Thread(target=work).start()
+            print(os.getpid())
+            """
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        Assert.Equal(
+            [
+                "Opened site/a/new",
+                "Synced site/a/new",
+                "OpenedToAppend site/a/target",
+                "Removing site/a/new",
+                "Removing site/dangling",
+                "Removing site/b",
+            ],
+            node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
+        );
+        Assert.Equal(node.Output, $"{node.HintProcess}\n");
+        Assert.Empty(node.Found);
+    }
+
+    [Fact]
+    public void No_hint_is_lost_while_the_node_is_not_reading()
+    {
+        const int Count = 2500;
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"""
+            import os, sys
+            directory = "current" + ("/" + "d" * 250) * 12
+            os.makedirs(directory)
+            print("ready", flush=True)
+            sys.stdin.readline()
+            for n in range({Count}):
+                os.close(os.open(directory + "/file", os.O_WRONLY | os.O_CREAT))
+                if n == 2000: print("buffer is full", flush=True)
+            """
+        );
+        node.WaitFor(() => node.Output == "ready\n");
+        node.Read(false);
+        node.Ask("go on");
+
+        node.Read(true);
+
+        Assert.Equal(0, node.WaitForExit());
+        Assert.Equal(Count, node.Hints.Count);
+    }
+
+    [Fact]
+    public void A_replicated_directory_and_the_links_to_it_cannot_be_replaced()
+    {
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-c",
+            "rmdir volume/site || echo 1; mv volume/site old || echo 2; mv volume old || echo 3; rm current || echo 4"
+        );
+
+        Assert.Equal((0, "1\n2\n3\n4\n"), (node.WaitForExit(), node.Output));
+    }
+}

@@ -1,0 +1,192 @@
+namespace Graft.Supervisor.Tests;
+
+/// <summary>Tests how files become databases, stop being databases, and are protected from outside changes.</summary>
+public sealed class OwnershipTests : IDisposable
+{
+    // Runs the SQL of the second argument on the database that the first one names.
+    private const string Sql = """
+        import sqlite3, sys
+        sqlite3.connect(sys.argv[1], isolation_level=None).executescript(sys.argv[2])
+        """;
+
+    private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
+
+    public OwnershipTests() => File.WriteAllText(Path.Join(_folder.Folder, "sql.py"), Sql);
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void The_application_finds_neither_a_file_nor_a_directory_at_its_first_start()
+    {
+        using NodeDouble node = _folder.StartWith(
+            ["data/app.db"],
+            "sh",
+            "-c",
+            "mkdir real && ln -s real data && ls data && python3 sql.py data/app.db 'create table t(a)'"
+        );
+
+        Assert.Equal((0, "", "", 1), (node.WaitForExit(), node.Output, node.Errors, node.Commits));
+
+        _folder.AssertCopied();
+    }
+
+    [Theory]
+    [InlineData("cp template.db app.db")]
+    [InlineData("rm app.db; cp template.db new.db; mv new.db app.db")]
+    [InlineData("mv app.db old.db; python3 sql.py app.db 'pragma page_size=512; create table template(a)'")]
+    public void A_closed_database_can_be_replaced(string command)
+    {
+        _folder.Type("python3", "sql.py", "template.db", "create table template(a)");
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-ec",
+            $"python3 sql.py app.db 'pragma journal_mode=wal; create table old(a)'; {command}"
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        Assert.Contains((HintKind.Released, "app.db"), node.Hints);
+        Assert.Equal("[('template',)]", _folder.QueryCopy("select name from sqlite_master"));
+        _folder.AssertCopied();
+    }
+
+    [Fact]
+    public void Deleting_a_leftover_WAL_loses_no_commit()
+    {
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-ec",
+            """
+            python3 -c "import os, sqlite3; c = sqlite3.connect('app.db')
+            c.executescript('pragma journal_mode=wal; create table t(a)'); os._exit(0)"
+            rm app.db-wal; rm -f app.db-shm
+            python3 sql.py app.db 'insert into t values(1)'
+            """
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        _folder.AssertCopied();
+    }
+
+    [Fact]
+    public void Databases_in_a_replicated_directory_are_discovered_and_other_files_are_unrestricted()
+    {
+        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        using NodeDouble node = _folder.StartWith(
+            [],
+            "sh",
+            "-ec",
+            """
+            python3 sql.py data/a.db "create table t(a); insert into t values(1); vacuum into 'data/backup.db'"
+            exec 5<>data/lock; echo text >&5; echo text > data/lock-journal; rm data/lock
+            python3 sql.py data/cache.db 'pragma journal_mode=off; create table t(a)' 2> /dev/null || echo refused
+            """
+        );
+
+        Assert.Equal((0, "refused\n", ""), (node.WaitForExit(), node.Output, node.Errors));
+
+        Assert.Equal("[(1,)]", _folder.QueryCopy("select * from t", "data/a.db"));
+        _folder.AssertCopied();
+    }
+
+    [Fact]
+    public void A_named_file_that_is_not_a_database_fails_the_start()
+    {
+        File.WriteAllText(_folder.Database, "encrypted");
+        _folder.Lease = TimeSpan.Zero;
+
+        using NodeDouble node = _folder.Start("true");
+
+        Assert.Equal(SupervisorCommand.Failed, node.WaitForExit());
+        Assert.Contains("file is not a database", node.Failure, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("delete", "cp old.db app.db")]
+    [InlineData("wal", "cp old.db app.db")]
+    [InlineData("wal", "mv old.db app.db")]
+    [InlineData("wal", "rm app.db")]
+    [InlineData("wal", "rm app.db-wal")]
+    public void A_change_from_outside_ends_the_run_before_the_next_commit(string mode, string command)
+    {
+        using NodeDouble node = StartWithOldCopy(mode);
+        int commits = node.Commits;
+
+        _folder.Type("sh", "-c", command);
+        node.Type("insert into t values('mixed')");
+
+        Assert.Equal((128 + Linux.Kill, commits), (node.WaitForExit(), node.Commits));
+        Assert.Contains("app.db", node.Failure, StringComparison.Ordinal);
+        Assert.False(File.Exists(_folder.Database + "-wal"), "SQLite would apply the old WAL to the foreign file.");
+    }
+
+    [Theory]
+    [InlineData("delete")]
+    [InlineData("wal")]
+    public void Touching_and_reading_the_file_from_outside_is_harmless(string mode)
+    {
+        using NodeDouble node = StartWithOldCopy(mode);
+
+        _folder.Type(
+            "sh",
+            "-c",
+            "python3 sql.py app.db 'select * from t; pragma wal_checkpoint(truncate)'; touch app.db"
+        );
+
+        Assert.Equal("[]", node.Ask("insert into t values(3)"));
+        Assert.True(node.Audits is (> 0, 0), $"{node.Audits}");
+        node.EndInput();
+        Assert.Equal((0, null), (node.WaitForExit(), node.Failure));
+        _folder.AssertCopied();
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void The_background_audit_finds_a_change_that_keeps_the_size_and_time()
+    {
+        using NodeDouble node = StartWithOldCopy("delete");
+
+        _folder.Type(
+            "python3",
+            "-c",
+            """
+            import os
+            before = os.stat("app.db")
+            with open("app.db", "r+b") as file: os.pwrite(file.fileno(), b"rot", 5000)
+            os.utime("app.db", ns=(before.st_atime_ns, before.st_mtime_ns))
+            """
+        );
+
+        Assert.Equal(128 + Linux.Kill, node.WaitForExit());
+        Assert.Contains("no longer matches", node.Failure, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void The_main_file_of_an_idle_open_database_becomes_complete()
+    {
+        using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
+        node.Ask("pragma journal_mode=wal");
+        node.Ask("create table t as select 'needle' a");
+
+        node.WaitFor(() =>
+            _folder.Type("grep", "-c", "needle", "app.db") != "0" && new FileInfo(_folder.Database).Length > 4096
+        );
+
+        _folder.AssertCopied();
+        Assert.Equal("[]", node.Ask("insert into t values(1)"));
+        Assert.Equal("[(2, 'ok')]", node.Ask("select count(*), (select * from pragma_integrity_check) from t"));
+    }
+
+    // The copy has the same size as the database, and in WAL mode all commits are in both the WAL and the main file.
+    private NodeDouble StartWithOldCopy(string mode)
+    {
+        _folder.Type("python3", "sql.py", "old.db", $"pragma journal_mode={mode}; create table t as select 1 a");
+        File.Copy(Path.Join(_folder.Folder, "old.db"), _folder.Database);
+        NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
+        node.Ask("update t set a = 2");
+        node.Ask("pragma wal_checkpoint");
+        return node;
+    }
+}
