@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using Graft.Consensus;
-using Graft.Pages;
 using Graft.Storage;
 
 namespace Graft.DatabasePages;
@@ -18,8 +16,8 @@ namespace Graft.DatabasePages;
 /// </para>
 /// <para>
 /// A log starts under rules 1 (<see cref="LegacyReplica"/>), and <see cref="PageCommand.Switch"/> migrates it to rules
-/// 2 (<see cref="TreeReplica"/>). The internal members are thread-safe and show the last commit. Commits are never
-/// deferred, so they show a command by the time that its sender has the result.
+/// 2 (<see cref="TreeReplica"/>). The internal members are thread-safe. They show a command by the time that its
+/// sender has the result, even if the commit is deferred.
 /// </para>
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
@@ -35,9 +33,6 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     // The replica under the other rules that takes over at the next commit.
     private IPageReplica? _successor;
     private IDisk? _disk;
-
-    /// <summary>Raised after each commit, on the applying thread. Handlers must not block.</summary>
-    internal event Action? Committed;
 
     /// <inheritdoc/>
     public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;
@@ -114,7 +109,13 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     bool IDiskStateMachine.HaltsOlderReleases(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);
 
     /// <inheritdoc/>
-    public bool TryLeaveOpen() => false;
+    public bool TryLeaveOpen()
+    {
+        lock (_gate)
+        {
+            return _successor is null && Replica.TryDeferCommit();
+        }
+    }
 
     /// <inheritdoc/>
     public ValueTask CommitAsync(StateCommit commit)
@@ -132,7 +133,6 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
             }
         }
 
-        Committed?.Invoke();
         return default;
     }
 
@@ -207,28 +207,6 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     /// <summary>Captures the databases, to create the application's files from.</summary>
     internal PageSource OpenSource() => new(Capture());
-
-    /// <summary>Pins a database for queries. The caller must dispose the pin.</summary>
-    /// <returns>False if the path is not a database, and always under rules 1.</returns>
-    internal bool TryPinDatabase(
-        TreePath path,
-        PinKind kind,
-        out PagePin pin,
-        [NotNullWhen(true)] out FileVersion? file
-    )
-    {
-        lock (_gate)
-        {
-            (pin, file) = (default, null);
-            if (_replica is TreeReplica tree && tree.View.Find(path) is { Kind: TreeEntryKind.Database } node)
-            {
-                pin = tree.Pin(kind);
-                file = pin.Version.File(node.StoreFile);
-            }
-
-            return file is not null;
-        }
-    }
 
     private TreeImage Capture()
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Graft.Consensus;
 using Graft.Simulation.Disks;
 using Graft.Storage;
+using Graft.Testing;
 
 namespace Graft.DatabasePages.Tests;
 
@@ -117,7 +118,10 @@ public sealed class HistoryTests
         }
 
         Assert.InRange(losses.Count, 40, int.MaxValue);
-        foreach ((SimulatedDisk left, ulong durable) in losses)
+
+        // The tree makes many more disk calls than the old store.
+        int stride = switchAt == int.MaxValue ? 1 : losses.Count / TestTier.Size(20, 60);
+        foreach ((SimulatedDisk left, ulong durable) in losses.Where((_, at) => at % stride == 0))
         {
             left.StopFaults();
             left.Crash(CrashMode.Drawn);

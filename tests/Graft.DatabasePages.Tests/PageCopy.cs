@@ -58,7 +58,14 @@ internal sealed class PageCopy : IAsyncDisposable
                 .TakeWhile(at => !Machine.StandsAlone(_history.Log[at].Command))
                 .Count();
             count = Math.Max(together, 1);
-            await ApplyAsync(Length, count / 2);
+            byte[][] first = await ApplyAsync(Length, count / 2);
+            if (Machine.TryLeaveOpen())
+            {
+                // A node reuses these buffers for other entries, and the sender of a command may read its effect.
+                Array.ForEach(first, static command => Array.Clear(command));
+                await CompareAsync(Length + first.Length);
+            }
+
             await ApplyAsync(Length + (count / 2), count - (count / 2));
             await CommitAsync(Length + count, replacesRows: false);
         }
@@ -80,21 +87,7 @@ internal sealed class PageCopy : IAsyncDisposable
     }
 
     /// <summary>Compares the last run, every page and every file with the model.</summary>
-    internal async Task CompareAsync()
-    {
-        Assert.Equal(_history.RunAt(Length), Machine.Run);
-        foreach ((string name, ImmutableArray<byte[]> pages) in _history.StateAt(Length))
-        {
-            ReadOnlyMemory<byte> answer = await Machine.QueryAsync(
-                Encoding.UTF8.GetBytes(name),
-                TestContext.Current.CancellationToken
-            );
-            byte[] expected = [.. pages.SelectMany(static page => page)];
-            Assert.True(answer.Span[sizeof(ulong)..].SequenceEqual(expected), $"{name} behind {Length} commands");
-        }
-
-        TreeModel.Compare(_history.TreeAt(Length), Machine.Tree);
-    }
+    internal Task CompareAsync() => CompareAsync(Length);
 
     internal async Task<UInt128> DigestAsync()
     {
@@ -102,7 +95,23 @@ internal sealed class PageCopy : IAsyncDisposable
         return await digest!.ComputeAsync(TestContext.Current.CancellationToken);
     }
 
-    private async Task ApplyAsync(int from, int count)
+    private async Task CompareAsync(int length)
+    {
+        Assert.Equal(_history.RunAt(length), Machine.Run);
+        foreach ((string name, ImmutableArray<byte[]> pages) in _history.StateAt(length))
+        {
+            ReadOnlyMemory<byte> answer = await Machine.QueryAsync(
+                Encoding.UTF8.GetBytes(name),
+                TestContext.Current.CancellationToken
+            );
+            byte[] expected = [.. pages.SelectMany(static page => page)];
+            Assert.True(answer.Span[sizeof(ulong)..].SequenceEqual(expected), $"{name} behind {length} commands");
+        }
+
+        TreeModel.Compare(_history.TreeAt(length), Machine.Tree);
+    }
+
+    private async Task<byte[][]> ApplyAsync(int from, int count)
     {
         var batch = new CommandBatch();
         byte[][] commands = [.. Enumerable.Range(from, count).Select(at => _history.Log[at].Command.ToArray())];
@@ -117,6 +126,8 @@ internal sealed class PageCopy : IAsyncDisposable
             var answer = PageAnswer.Read(batch.AnswerAt(i).Span);
             Assert.True(_history.Log[from + i].Verdict == answer.Verdict, $"command {from + i}: {answer}");
         }
+
+        return commands;
     }
 
     private async Task CommitAsync(int length, bool replacesRows)

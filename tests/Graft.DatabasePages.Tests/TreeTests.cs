@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using Graft.Consensus;
-using Graft.Pages;
 using Graft.Storage;
 using Graft.Tests.Support;
 
@@ -90,25 +89,57 @@ public sealed class TreeTests : IAsyncDisposable
         await ReopenAsync();
 
         Assert.Equal(pages, Read("data/app.db"));
-        Assert.True(
-            _machine.TryPinDatabase(
-                TreePath.Of("data/app.db"),
-                PinKind.Cancelable,
-                out PagePin pin,
-                out FileVersion? file
-            )
-        );
-        using (pin)
+        using (ITreeContent before = Tree.Open(TreePath.Of("data/app.db"))!)
         {
             await PutAsync("data/app.db");
-            file.Read(2, pages.AsSpan(0, 512));
+            before.Pages!.Read(2, pages.AsSpan(0, 512));
             Assert.Equal(pages[512..], pages[..512]);
         }
 
         await ReopenAsync();
         Assert.Empty(Tree.ListDatabases());
         Assert.Equal("data/app.db"u8.ToArray(), Read("data/app.db"));
-        Assert.False(_machine.TryPinDatabase(TreePath.Of("data/app.db"), PinKind.Cancelable, out _, out _));
+    }
+
+    [Fact]
+    public async Task Readers_see_small_transactions_whose_commit_is_deferred()
+    {
+        await StartAsync();
+        await CommitAsync("app.db", 3);
+        await CommitAsync("other.db", 3);
+        byte[] expected = [.. Read("app.db"), .. new byte[3 * 512]];
+        (string Name, uint Size, uint[] Numbers)[] transactions =
+        [
+            ("app.db", 3, [2, 2]),
+            ("other.db", 3, [3]),
+            ("app.db", 6, [1, 2, 5]),
+        ];
+        ulong index = _log.Last;
+
+        foreach ((string name, uint size, uint[] numbers) in transactions)
+        {
+            (uint Number, byte[] Page)[] pages =
+            [
+                .. numbers.Select(number => (number, Transaction.DrawFirstPage(_random, size))),
+            ];
+            var batch = new CommandBatch();
+            batch.Add(
+                Transaction.Encode(PageCommandKind.Commit, _run.Number, name, ++_number, 0, size, pages),
+                new AppliedAt(new LogIndex(++index), DateTimeOffset.UnixEpoch, 0)
+            );
+            await _machine.ApplyAsync(batch);
+            Assert.True(_machine.TryLeaveOpen());
+            Array.ForEach(name == "app.db" ? pages : [], page => page.Page.CopyTo(expected, (page.Number - 1) * 512));
+        }
+
+        using ITreeContent deferred = Tree.Open(TreePath.Of("app.db"))!;
+        Assert.Equal(expected, Read("app.db"));
+        await _machine.CommitAsync(
+            new StateCommit(new EntryId(new Term(1), new LogIndex(index)), [], ReplacesRows: false)
+        );
+        using ITreeContent committed = Tree.Open(TreePath.Of("app.db"))!;
+        Assert.Equal(committed.Pages!.Checksum, deferred.Pages!.Checksum);
+        Assert.Equal(expected, Read("app.db"));
     }
 
     [Fact]

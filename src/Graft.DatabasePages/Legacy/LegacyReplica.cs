@@ -73,6 +73,8 @@ internal sealed class LegacyReplica : IPageReplica
         _restored = restored;
     }
 
+    public bool TryDeferCommit() => false;
+
     public void Commit(StateCommit commit)
     {
         if (_restored is { } restored)

@@ -12,7 +12,16 @@ namespace Graft.DatabasePages;
 /// </remarks>
 internal sealed class TransactionApplier(PageStore store, TreeState state, TreeLimits limits)
 {
+    // Above this size, copying the pages for readers costs more than a commit saves.
+    private const int DeferredBytesMax = 512 << 10;
+    private const int DeferredCommitBytesMax = 64 << 10;
+
     private readonly CommandValidator _validator = new();
+
+    /// <summary>
+    /// The last of the small transactions that only overwrote or added pages. Reset this when the store commits.
+    /// </summary>
+    internal DeferredCommit? Deferred { get; set; }
 
     private TreeView View => state.View;
 
@@ -174,6 +183,10 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
         {
             store.Replace(node.StoreFile, store.Stage(command.PageSize));
         }
+        else if (parts is null && command.Size >= store.File(node.StoreFile).PageCount)
+        {
+            Defer(node.StoreFile, command.Pages, command.Pages.Count * command.PageSize);
+        }
 
         IPageFile file = store.File(node.StoreFile);
         if (parts is not null)
@@ -185,6 +198,20 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
         WritePages(file, command.Pages, _validator.Unpacked);
         file.SetPageCount(command.Size);
         state.RecordCommit(node, (command.Run, command.Number));
+    }
+
+    private void Defer(int storeFile, PageSet set, int bytes)
+    {
+        if (bytes is > 0 and <= DeferredCommitBytesMax && (Deferred?.TotalBytes ?? 0) + bytes <= DeferredBytesMax)
+        {
+            uint[] numbers = new uint[set.Count];
+            for (int at = 0; at < numbers.Length; at++)
+            {
+                numbers[at] = set[at];
+            }
+
+            Deferred = new DeferredCommit(storeFile, numbers, _validator.Unpacked[..bytes].ToArray(), Deferred);
+        }
     }
 
     private void WriteParts(IPageFile file, StagedEntry parts)

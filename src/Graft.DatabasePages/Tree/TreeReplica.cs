@@ -12,6 +12,7 @@ internal sealed class TreeReplica : IPageReplica
 {
     private const string StoreDirectory = "store";
     private const int FlushesPerFold = 4;
+    private const int BuffersPerFold = 32;
     private const int CopyBytes = 1 << 20;
 
     private readonly IDisk _disk;
@@ -19,6 +20,12 @@ internal sealed class TreeReplica : IPageReplica
     private readonly TreeLimits _limits;
     private volatile TreeView _view = TreeView.Empty;
     private Writer? _writer;
+
+    // The transactions that the view includes and the store's last commit doesn't.
+    private DeferredCommit? _deferred;
+
+    // Whether a command since the store's last commit is not among the deferred transactions.
+    private bool _needsCommit;
 
     // Whether the next commit is the first of a state that was migrated or restored.
     private bool _isReplaced;
@@ -36,15 +43,12 @@ internal sealed class TreeReplica : IPageReplica
             FoldBytes = options.JournalBytesMax,
             FlushBytes = options.JournalBytesMax / FlushesPerFold,
             ScrubBytesPerSecond = options.DigestBytesPerSecond / FlushesPerFold,
+
+            // The application reads its own files, so the replica needs only a small cache.
+            CacheBytes = options.JournalBytesMax / BuffersPerFold,
+            DirtyBytesMax = (int)Math.Min(options.JournalBytesMax / BuffersPerFold, int.MaxValue),
         };
-        _store = PageStore.Open(
-            disk,
-            StoreDirectory,
-            store with
-            {
-                DirtyBytesMax = (int)Math.Min(store.DirtyBytesMax, options.JournalBytesMax),
-            }
-        );
+        _store = PageStore.Open(disk, StoreDirectory, store);
     }
 
     public int Rules => SlotTable.Rules;
@@ -77,7 +81,7 @@ internal sealed class TreeReplica : IPageReplica
 
     public IReadOnlyList<StateRow> Open()
     {
-        using PagePin pin = _store.Pin(PinKind.Protected);
+        using PagePin pin = Pin();
         Begin(TreeState.Load(_store, pin.Version.Tag.Span));
         Current.State.MarkLoaded(pin.Version.Applied.Value);
         _view = Current.State.View;
@@ -127,9 +131,28 @@ internal sealed class TreeReplica : IPageReplica
     public PageAnswer Apply(ReadOnlyMemory<byte> command, LogIndex index)
     {
         Current.State.Index = index.Value;
-        return PageCommand.IsSwitch(command.Span) ? default
+        DeferredCommit? before = Current.Transactions.Deferred;
+        PageAnswer result =
+            PageCommand.IsSwitch(command.Span) ? default
             : TreeBatchReader.IsBatch(command.Span) ? Current.Batches.Apply(command)
             : Current.Transactions.Apply(command);
+        _needsCommit |= ReferenceEquals(before, Current.Transactions.Deferred);
+        return result;
+    }
+
+    /// <summary>
+    /// Defers the commit of small transactions, so that its write isn't part of their latency, and a page that they all
+    /// change is written once.
+    /// </summary>
+    public bool TryDeferCommit()
+    {
+        if (_needsCommit || _isReplaced)
+        {
+            return false;
+        }
+
+        (_view, _deferred) = (Current.State.View, Current.Transactions.Deferred);
+        return true;
     }
 
     public void Restore(Stream snapshot)
@@ -174,17 +197,18 @@ internal sealed class TreeReplica : IPageReplica
             commit.ReplacesRows
         );
         (_view, _inheritedRows, _isReplaced) = (state.View, null, false);
+        (_deferred, Current.Transactions.Deferred, _needsCommit) = (null, null, false);
     }
 
     public void Checkpoint() => _store.Flush();
 
-    public TreeImage Capture() => new Image(_view, Pin(PinKind.Protected));
+    public TreeImage Capture() => new Image(_view, Pin(), _deferred);
 
-    public IStateImage CaptureSnapshot() => new TreeSnapshot(Pin(PinKind.Protected));
+    public IStateImage CaptureSnapshot() => new TreeSnapshot(Pin());
 
     public IStateDigest BeginDigest()
     {
-        using PagePin pin = Pin(PinKind.Protected);
+        using PagePin pin = Pin();
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
         writer.Write(pin.Version.Tag.Span);
@@ -208,9 +232,6 @@ internal sealed class TreeReplica : IPageReplica
         PageStore.Destroy(_disk, StoreDirectory);
     }
 
-    /// <summary>Pins the last commit, which is that of <see cref="View"/> unless a commit is in progress.</summary>
-    internal PagePin Pin(PinKind kind) => _store.Pin(kind);
-
     // Disposing a file that the store has taken does nothing.
     private static void DisposeAll(Dictionary<int, StagedFile> files)
     {
@@ -220,18 +241,25 @@ internal sealed class TreeReplica : IPageReplica
         }
     }
 
+    private PagePin Pin() => _store.Pin(PinKind.Protected);
+
     private void Begin(TreeState state) =>
         _writer = new Writer(state, new BatchApplier(state, _limits), new TransactionApplier(_store, state, _limits));
 
     private sealed record Writer(TreeState State, BatchApplier Batches, TransactionApplier Transactions);
 
-    private sealed class Image(TreeView view, PagePin pin) : TreeImage(view)
+    private sealed class Image(TreeView view, PagePin pin, DeferredCommit? deferred) : TreeImage(view)
     {
-        internal override IPageSource OpenPages(int storeFile) => pin.Version.File(storeFile);
+        internal override StoredPages OpenPages(int storeFile)
+        {
+            FileVersion file = pin.Version.File(storeFile);
+            uint pageCount = View.Files.GetValueOrDefault(storeFile)?.Size ?? file.PageCount;
+            return new StoredPages(storeFile, file, pageCount, deferred);
+        }
 
         internal override void CopyDatabase(int storeFile, IDiskFile to, CancellationToken cancellation)
         {
-            FileVersion file = pin.Version.File(storeFile);
+            StoredPages file = OpenPages(storeFile);
             long length = (long)file.PageCount * file.PageSize;
             byte[] buffer = new byte[Math.Min(length, CopyBytes)];
             for (long offset = 0; offset < length; offset += buffer.Length)

@@ -4,7 +4,7 @@ namespace Graft.DatabasePages;
 
 /// <summary>
 /// This node's stored state under one version of the rules. One thread at a time applies and commits. Any thread may
-/// read the properties, and may call <see cref="Capture"/> unless a commit is in progress.
+/// read the properties, and may call <see cref="Capture"/> unless a commit is in progress or being deferred.
 /// </summary>
 internal interface IPageReplica : IDisposable
 {
@@ -20,7 +20,7 @@ internal interface IPageReplica : IDisposable
     /// </summary>
     bool IsDiscarded { get; }
 
-    /// <summary>The tree as of the last commit.</summary>
+    /// <summary>The tree as of the last commit, whether deferred or not.</summary>
     TreeView View { get; }
 
     /// <summary>Loads the stored state, or creates an empty one.</summary>
@@ -33,12 +33,15 @@ internal interface IPageReplica : IDisposable
     /// <summary>Reads a snapshot after its magic number. The next commit replaces the state.</summary>
     void Restore(Stream snapshot);
 
+    /// <summary>Shows the applied commands to readers without a commit, if that is possible.</summary>
+    bool TryDeferCommit();
+
     void Commit(StateCommit commit);
 
     /// <summary>Makes all commits durable.</summary>
     void Checkpoint();
 
-    /// <summary>Returns the tree and its contents as of the last commit.</summary>
+    /// <summary>Returns <see cref="View"/> with its contents.</summary>
     TreeImage Capture();
 
     IStateImage CaptureSnapshot();

@@ -47,7 +47,7 @@ internal sealed class TreeContent(TreeEntry entry, IPageSource pages, Extent[] e
 
         Extent run = extents[at].Slice(block, uint.MaxValue);
         int whole = (int)Math.Min(run.Count, to.Length / size) * size;
-        if (skipped == 0 && whole > 0 && pages is FileVersion file)
+        if (skipped == 0 && whole > 0 && pages is StoredPages file)
         {
             file.ReadMany(run.Page, to[..whole]);
             return whole;

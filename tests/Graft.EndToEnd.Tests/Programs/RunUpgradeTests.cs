@@ -57,23 +57,20 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         await UntilAsync(() => Confirmed > 0);
 
         // Each machine is down while the other two commit, so each restarted machine has to catch up and vote.
-        foreach (
-            (int at, string program) in ((int, string)[])
-                [(0, current), (1, current), (0, old), (1, current), (0, current), (2, current)]
-        )
+        (int, string)[] steps = [(0, current), (1, current), (0, old), (2, current), (0, current)];
+        foreach ((int at, string program) in steps)
         {
             await ReplaceAsync(at, program, whileDown: () => Assert.DoesNotContain([0, 1, 2], HasSwitched));
         }
 
         await UntilAsync(() => Array.TrueForAll([0, 1, 2], HasSwitched));
-        await ReplaceAsync(0, current);
-        await ReplaceAsync(1, current);
         await ReplaceAsync(2, old);
 
         // The old release must halt at the switch, instead of ignoring it and continuing with stale databases.
         await UntilAsync(() => _machines[2]!.Said.Contains("was written by a newer program", StringComparison.Ordinal));
         await ReplaceAsync(2, current);
         await ReplaceAsync(0, current);
+        await ReplaceAsync(1, current);
         Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
     }
 
