@@ -106,6 +106,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     /// <returns>The application's last exit code on this machine, or zero if there is none.</returns>
     internal async Task<int> EndProgramAsync()
     {
+        _server?.Node.BeginDraining();
         foreach (AppProxy proxy in _proxies)
         {
             await proxy.DisposeAsync();
@@ -140,6 +141,9 @@ internal sealed class ProgramNode : IAsyncDisposable
         // Pages are far larger than statements, so retain fewer entries. A node that falls further behind gets a
         // snapshot.
         server.ConfigureNode += static node => node.TrailingEntries = TrailingEntries;
+
+        // The application must stop before the page group moves, so priorities move only the default group.
+        server.ConfigureNode += static node => node.DependentGroup = Pages;
         _server = await GraftServer.StartAsync(server, parts, cancellation);
         _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()));
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
@@ -201,6 +205,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             Preparing = _switch.SwitchIfNewAsync,
         };
+        Server.Node.DeclineLeadershipWhile(() => _health.Failures > 0);
         _host = host;
         var router = new ExecRouter(Server.Node.Id, pages, host, machines, _health);
         await using ExecEndpoint? commands = OpenExecEndpoint(router);

@@ -90,6 +90,12 @@ internal static partial class Planted
     internal const bool LostIndexesReused = Id == nameof(LostIndexesReused); // I06
     internal const bool ReturnUnseenAtRest = Id == nameof(ReturnUnseenAtRest); // B07
 
+    // Leader priorities and state machine versions.
+    internal const bool PriorityUndoesTransfer = Id == nameof(PriorityUndoesTransfer); // node.md, L3
+    internal const bool EqualPriorityTakesOver = Id == nameof(EqualPriorityTakesOver); // node.md, L1
+    internal const bool VersionIgnoresSilentMembers = Id == nameof(VersionIgnoresSilentMembers); // node.md, V1
+    internal const bool VersionNotInSnapshot = Id == nameof(VersionNotInSnapshot); // G16
+
     // Members.
     internal const bool RemovalForgotten = Id == nameof(RemovalForgotten); // E11
     internal const bool RemovedAsksOldMembersOnly = Id == nameof(RemovedAsksOldMembersOnly); // E11

@@ -38,6 +38,16 @@ public sealed class RunTests
     }
 
     [Fact]
+    public void The_leader_priority_reaches_the_node()
+    {
+        var options = new NodeOptions();
+
+        Read("127.0.0.1:1", "--leader-priority", "7", "--database", "a.db", "--", "x").Server.ConfigureNode!(options);
+
+        Assert.Equal(7, options.LeaderPriority);
+    }
+
+    [Fact]
     public void Proxies_are_named_by_flags_or_a_variable()
     {
         string[] rest = ["127.0.0.1:1", "--database", "a.db", "--", "x"];

@@ -139,6 +139,7 @@ public sealed class StartTests
             TimeSpan.FromMilliseconds(300),
             NodeOf(Read("start", "--election-timeout", "300ms")).ElectionTimeout
         );
+        Assert.Equal(7, NodeOf(Read("start", "--leader-priority", "7")).LeaderPriority);
         Assert.Equal("10.0.0.1:8080", Read("start", "--advertise", "10.0.0.1:8080").Advertised.ToString());
     }
 
@@ -183,6 +184,7 @@ public sealed class StartTests
     [InlineData("--time-zone: unknown time zone 'Mars'", "start", "--time-zone", "Mars")]
     [InlineData("--time-zone: invalid time zone rule 'CET-1CEST'", "start", "--time-zone", "CET-1CEST")]
     [InlineData("--election-timeout: expected a duration", "start", "--election-timeout", "300")]
+    [InlineData("--leader-priority: expected a number from 0 to 1000", "start", "--leader-priority", "1001")]
     [InlineData("--advertise: expected <host>:<port>", "start", "--advertise", "here")]
     [InlineData(
         "--name: expected 1 to 63 letters, digits, dots, hyphens or underscores, found 'a b'",

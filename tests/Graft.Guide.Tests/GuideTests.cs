@@ -52,6 +52,18 @@ public sealed class GuideTests
     }
 
     [Fact]
+    public async Task The_capped_counter_changes_its_behavior_with_the_active_version()
+    {
+        InMemoryRaftNode<CappedCounter, Add, long> node = Upgrades.BeforeUpgrade();
+
+        long before = await node.ProposeAsync(new Add(-5));
+        node.ActiveVersion = 1;
+        long after = await node.ProposeAsync(new Add(-5));
+
+        Assert.Equal((-5, 0), (before, after));
+    }
+
+    [Fact]
     public void The_changed_command_reads_its_first_version() =>
         Assert.Equal(
             new Payment(5, "EUR"),

@@ -37,7 +37,7 @@ public sealed class NodeWorldTests
         int seeds = TestTier.Size(quick: 10, all: 20);
         for (ulong seed = 1001; seed < 1001 + (ulong)seeds; seed++)
         {
-            NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings { Seconds = 5 });
+            NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings { Seconds = 5, HasRollouts = false });
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
             (acknowledged, reads) = (acknowledged + report.Acknowledged, reads + report.ReadsServed);
             marks.UnionWith(report.Marks.Keys);
@@ -90,6 +90,18 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public void A_seed_with_leader_priorities_and_a_rolling_upgrade_passes_and_uses_both()
+    {
+        NodeSeedReport report = Run(65, 5);
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+        Assert.All((string[])["TookOver", "PriorityPaused", "VersionActivated"], mark =>
+            Assert.Contains(mark, report.Marks.Keys)
+        );
+    }
+
+    [Fact]
     public void Omitting_a_fault_does_not_change_the_others()
     {
         List<string> all = TraceFaults(null);
@@ -133,6 +145,7 @@ public sealed class NodeWorldTests
                 Seconds = 30,
                 HasLosses = false,
                 HasStateFaults = false,
+                HasRollouts = false,
             }
         );
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
@@ -142,7 +155,15 @@ public sealed class NodeWorldTests
     [Fact]
     public void No_machine_loses_its_log_while_any_group_needs_its_vote()
     {
-        NodeSeedReport report = NodeWorld.Run(90, new NodeRunSettings { Seconds = 12, HasStateFaults = false });
+        NodeSeedReport report = NodeWorld.Run(
+            90,
+            new NodeRunSettings
+            {
+                Seconds = 12,
+                HasStateFaults = false,
+                HasRollouts = false,
+            }
+        );
 
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
     }

@@ -179,6 +179,39 @@ public sealed class CreatingGroupsTests
             seed
         );
 
+    // The node is the group's only voter, so it needs no other node to commit a write.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_restarted_node_acknowledges_a_write_only_if_the_group_was_not_deleted(bool isDeleted) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            GraftGroup group = await CreateAsync(world.Nodes["a"]);
+            await group.WriteAsync("x"u8.ToArray(), default, CancellationToken.None);
+            await group.Roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id).Demote(world.Nodes["b"].Id))
+                {
+                    Force = true,
+                }
+            );
+            await world.StopAsync("c");
+            if (isDeleted)
+            {
+                await world.Nodes["a"].DeleteGroupAsync(Second, default, CancellationToken.None);
+            }
+
+            world.Network.Cut("c", "a");
+            world.Network.Cut("c", "b");
+            GraftGroup restarted = (await world.StartAsync("c", "a")).Group(Second);
+            Task<string> write = TryWriteAsync(restarted);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(2));
+            world.Network.Heal("c", "a");
+            world.Network.Heal("c", "b");
+
+            Assert.Equal(isDeleted ? $"{Second} was deleted." : "acknowledged", await write);
+        });
+
     [Fact]
     public void A_later_member_joins_a_created_group_that_it_names() =>
         MemoryCluster.Play(async world =>
@@ -343,6 +376,19 @@ public sealed class CreatingGroupsTests
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
             await changing;
         });
+
+    private static async Task<string> TryWriteAsync(GraftGroup group)
+    {
+        try
+        {
+            await group.WriteAsync("y"u8.ToArray(), default, CancellationToken.None);
+            return "acknowledged";
+        }
+        catch (RejectedException rejected)
+        {
+            return rejected.Message;
+        }
+    }
 
     private static Task<GraftGroup> CreateAsync(GraftNode node) =>
         node.CreateGroupAsync(Second, default, CancellationToken.None);

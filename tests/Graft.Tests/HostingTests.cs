@@ -163,6 +163,7 @@ public sealed class HostingTests
         }
 
         section[nameof(NodeOptions.ClientConnectionsMax)] = "7";
+        section[nameof(NodeOptions.LeaderPriority)] = "7";
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(section).Build();
         using ServiceProvider host = new ServiceCollection()
             .AddGraft<Machine, string, string>(configuration)

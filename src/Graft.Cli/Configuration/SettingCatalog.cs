@@ -318,6 +318,18 @@ internal static class SettingCatalog
         Default = "500ms",
     };
 
+    internal static readonly Setting LeaderPriority = new(
+        "leader-priority",
+        "GRAFT_LEADER_PRIORITY",
+        "--leader-priority",
+        "The node's preference for leadership, from 0 to 1000. A healthy node takes over from a leader with a lower "
+            + "priority"
+    )
+    {
+        Use = SettingUse.Nodes,
+        Default = "0",
+    };
+
     internal static readonly Setting AllowAnonymous = new(
         "allow-anonymous",
         "GRAFT_ALLOW_ANONYMOUS",
@@ -500,6 +512,7 @@ internal static class SettingCatalog
         TimeZone,
         Replication,
         ElectionTimeout,
+        LeaderPriority,
         AllowAnonymous,
         AllowHost,
         AllowOrigin,

@@ -231,6 +231,7 @@ internal static class ClusterChecks
 
         ReplicationChecks.Add(checks, reports, commandSuffix);
         ChangeChecks.Add(checks, reports, commandSuffix);
+        PriorityChecks.Add(checks, reports);
         AddDisks(checks, reports);
         AddClocks(checks, reports);
         ArchiveChecks.Add(checks, reports);

@@ -51,6 +51,7 @@ internal static class HealthFormatter
             + OfProgramFiles(view, vitals)
             + OfTransactions(view, vitals)
             + OfChanges(leader)
+            + PriorityText.Lines(view, vitals)
             + OfCopies(leader);
     }
 
@@ -272,6 +273,12 @@ internal static class HealthFormatter
             Write(json, "conflicts", own.TransactionConflicts);
             json.WriteString("conflictTables", own.ConflictTables);
             json.WriteEndObject();
+        }
+
+        if (own.LeaderPriority > 0)
+        {
+            json.WriteNumber("leaderPriority", own.LeaderPriority);
+            json.WriteString("leaderPriorityObstacle", own.LeaderPriorityObstacle);
         }
 
         if (own.ArchiveTrouble.Length > 0)

@@ -178,6 +178,7 @@ internal static class StartVerb
             RequireCert,
             AllowPlain,
             Election,
+            PriorityFlag.Option,
             Page,
             Delay,
             Level,
@@ -212,6 +213,7 @@ internal static class StartVerb
                 Zone,
                 Replication,
                 Election,
+                PriorityFlag.Option,
                 Page,
                 Delay,
                 Archive,
@@ -321,6 +323,7 @@ internal static class StartVerb
         }
 
         AllowFlags.Apply(run, server);
+        PriorityFlag.Apply(run, server);
         return new NodeStart(server, program)
         {
             Level = ReadLevel(run.Text(Level, SettingCatalog.LogLevel), run.SourceOf(Level, SettingCatalog.LogLevel)),

@@ -110,6 +110,19 @@ public static class CallMethod
     internal const ushort Backup = 21;
 
     /// <summary>
+    /// Gets a member's leader priority and state machine version. No request body. Response: <c>MemberProfile</c>. Only
+    /// nodes may call this method.
+    /// </summary>
+    internal const ushort Profile = 24;
+
+    /// <summary>
+    /// Asks the leader to transfer leadership to the caller, which has a higher priority. Request: the leader's term
+    /// u64 and the caller's priority i32. The response is empty if the transfer was started and has finished, and
+    /// otherwise the reason in UTF-8. Only nodes may call this method.
+    /// </summary>
+    internal const ushort ClaimLeadership = 25;
+
+    /// <summary>
     /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
     /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.

@@ -15,6 +15,8 @@ namespace Graft.Network;
 public sealed record NodeVitals
 {
     private const byte FirstText = 128;
+    private const byte PriorityField = 100;
+    private const byte PriorityObstacleField = FirstText + PriorityField;
     private const int NumberBytesMax = 1 + WireWriter.VarintBytesMax;
 
     // Long enough for any message that we produce.
@@ -166,6 +168,15 @@ public sealed record NodeVitals
 
     /// <summary>Why the application's files can't be replicated, and what to do. Empty if they can.</summary>
     internal string ProgramFileProblem { get; init; } = "";
+
+    /// <summary>The node's leader priority. Zero by default, and for versions without priorities.</summary>
+    internal long LeaderPriority { get; init; }
+
+    /// <summary>
+    /// Why the node hasn't taken over from a leader that has a lower priority, as a clause. Empty if there is no such
+    /// leader.
+    /// </summary>
+    internal string LeaderPriorityObstacle { get; init; } = "";
 
     /// <summary>The node's wall-clock time.</summary>
     public DateTimeOffset? Clock { get; init; }
@@ -357,7 +368,26 @@ public sealed record NodeVitals
             writer.Write(text);
         }
 
-        return body[..writer.Position];
+        return [.. body.AsSpan(0, writer.Position), .. EncodePriority()];
+    }
+
+    private byte[] EncodePriority()
+    {
+        if (LeaderPriority == 0)
+        {
+            return [];
+        }
+
+        byte[] obstacle = Encoding.UTF8.GetBytes(LeaderPriorityObstacle);
+        int length = Math.Min(obstacle.Length, TextBytesMax);
+        byte[] fields = new byte[NumberBytesMax + 3 + length];
+        var writer = new WireWriter(fields);
+        writer.Write(PriorityField);
+        writer.WriteVarint((ulong)LeaderPriority);
+        writer.Write(PriorityObstacleField);
+        writer.Write((ushort)length);
+        writer.Write(obstacle.AsSpan(0, length));
+        return fields[..writer.Position];
     }
 
     /// <summary>Parses the output of <see cref="Encode"/>. Never throws.</summary>
@@ -390,6 +420,7 @@ public sealed record NodeVitals
     private static NodeVitals With(NodeVitals vitals, byte field, string text) =>
         field switch
         {
+            PriorityObstacleField => vitals with { LeaderPriorityObstacle = text },
             FirstText => vitals with { Name = text },
             FirstText + 1 => vitals with { Version = text },
             FirstText + 2 => vitals with { Trouble = text },
@@ -416,6 +447,7 @@ public sealed record NodeVitals
     private static NodeVitals With(NodeVitals vitals, byte field, long number) =>
         field switch
         {
+            PriorityField => vitals with { LeaderPriority = number },
             0 => vitals with { Clock = At(number) },
             1 => vitals with { DiskFree = number },
             2 => vitals with { DiskSize = number },

@@ -14,6 +14,7 @@ public sealed partial class GraftServer
         Exception? failure = null;
         _timeline.Add("stopped", "the node is shutting down");
         bool canServe = _node is { Failed.IsCompleted: false, Removed.IsCompleted: false };
+        _node?.BeginDraining();
         await _gate.LingerAsync(canServe ? _options.StopDelay : TimeSpan.Zero, _time);
         Task empty = _gate.CloseAsync();
         await _ended.CancelAsync();

@@ -15,7 +15,7 @@ internal sealed class CommandHistory(WorldLoop loop)
     // A node extrapolates other nodes' clocks with its monotonic clock, which may run up to 1% fast.
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(10);
 
-    private readonly List<(ulong Index, string Command, DateTimeOffset Time, ulong Seed)> _applied = [];
+    private readonly List<(ulong Index, string Command, DateTimeOffset Time, ulong Seed, int Version)> _applied = [];
     private readonly List<ulong> _digests = [0];
     private readonly SortedDictionary<string, int> _positions = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _rejected = new(StringComparer.Ordinal);
@@ -62,7 +62,11 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// <param name="at">The command's log position, as given to the state machine.</param>
     internal void Apply(string node, int length, string command, in AppliedAt at)
     {
-        if (_isRecovering && length < _applied.Count && _applied[length] != (at.Index.Value, command, at.Time, at.Seed))
+        if (
+            _isRecovering
+            && length < _applied.Count
+            && _applied[length] != (at.Index.Value, command, at.Time, at.Seed, at.Version)
+        )
         {
             Forget(length);
         }
@@ -70,7 +74,7 @@ internal sealed class CommandHistory(WorldLoop loop)
         if (length < _applied.Count)
         {
             Require(
-                _applied[length] == (at.Index.Value, command, at.Time, at.Seed),
+                _applied[length] == (at.Index.Value, command, at.Time, at.Seed, at.Version),
                 $"all nodes apply the same commands: {node} applies {at} {command} at position {length}, but "
                     + $"{_applied[length]} was applied there"
             );
@@ -106,7 +110,7 @@ internal sealed class CommandHistory(WorldLoop loop)
             !_rejected.Contains(command),
             $"a rejected write must never be applied: {node} applied {command} at position {length} ({at})"
         );
-        _applied.Add((at.Index.Value, command, at.Time, at.Seed));
+        _applied.Add((at.Index.Value, command, at.Time, at.Seed, at.Version));
         unchecked
         {
             ulong digest = _digests[^1] ^ at.Index.Value;
@@ -214,7 +218,7 @@ internal sealed class CommandHistory(WorldLoop loop)
     // Truncates the history, and forgets that callers had observed any of the removed commands.
     private void Forget(int length)
     {
-        foreach ((ulong _, string command, DateTimeOffset _, ulong _) in _applied.Skip(length))
+        foreach ((ulong _, string command, DateTimeOffset _, ulong _, int _) in _applied.Skip(length))
         {
             _positions.Remove(command);
         }

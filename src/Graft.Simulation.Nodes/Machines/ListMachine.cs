@@ -10,9 +10,12 @@ namespace Graft.Simulation.Nodes;
 /// <param name="write">Delays writing a snapshot, to simulate a large state.</param>
 internal class ListMachine(CommandHistory history, string node, Func<Task> pause, Func<Task> write)
     : IStateMachine,
-        IDigest
+        IDigest,
+        IVersionedStateMachine
 {
     private readonly List<string> _applied = [];
+
+    public int SupportedVersion { get; set; }
 
     internal int Length => _applied.Count;
 

@@ -9,8 +9,10 @@ internal class TestedMachine(
     string node,
     ListMachine list,
     IStateMachine machine
-) : IStateMachine, IAsyncDisposable
+) : IStateMachine, IVersionedStateMachine, IAsyncDisposable
 {
+    public int SupportedVersion => MachineVersion.Of(machine);
+
     private protected Subject Subject => subject;
 
     private protected CommandHistory History => history;

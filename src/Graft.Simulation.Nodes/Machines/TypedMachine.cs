@@ -7,9 +7,12 @@ namespace Graft.Simulation.Nodes;
 [RequiresUnreferencedCode("Uses reflection-based JSON serialization.")]
 [RequiresDynamicCode("Uses reflection-based JSON serialization.")]
 internal sealed class TypedMachine<TMachine, TCommand, TResult>(TMachine machine, Func<TMachine, object?> read)
-    : IStateMachine
+    : IStateMachine,
+        IVersionedStateMachine
     where TMachine : IStateMachine<TCommand, TResult>
 {
+    public int SupportedVersion => MachineVersion.Of(machine);
+
     internal static byte[] Encode(TCommand command) =>
         JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
 

@@ -30,6 +30,12 @@ public sealed class NodeRunSettings
     internal bool HasStateFaults { get; init; } = true;
 
     /// <summary>
+    /// Whether a seed may use leader priorities and state machine versions. Disabled for regression seeds that were
+    /// recorded without them.
+    /// </summary>
+    internal bool HasRollouts { get; init; } = true;
+
+    /// <summary>
     /// Whether the simulation's own state machine switches to effects replication. Requires that there is no
     /// <see cref="Subject"/>.
     /// </summary>

@@ -98,6 +98,9 @@ public sealed partial class NodeWorld
             Found = isBootstrapNode,
             ForceNew = true,
             ElectionTimeout = _options.ElectionTimeout,
+            LeaderPriority = _options.Rollouts.PriorityOf(node),
+            LeaderPriorityDelay = PriorityDelay,
+            LeaderPriorityPause = PriorityPause,
             SegmentBytes = _options.SegmentBytes,
             LogCacheBytes = _options.LogCacheBytes,
             CommandBytesMax = _options.CommandBytesMax,
@@ -124,6 +127,10 @@ public sealed partial class NodeWorld
             DiskCalls = () => node.Disk.CallCount,
         };
         ListMachine machine = CreateMachine(node, process);
+        machine.SupportedVersion = _options.Rollouts.Upgrade(
+            node,
+            isFounder: node.StartCount == 1 && _nodes.IndexOf(node) < _options.Nodes
+        );
         node.Machine = machine;
         IStateMachine used = machine;
         try

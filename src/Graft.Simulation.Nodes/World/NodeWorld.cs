@@ -30,7 +30,10 @@ public sealed partial class NodeWorld
     private NodeWorld(ulong seed, NodeRunSettings settings, WorldMeters meters)
     {
         var random = new SeededRandom(seed);
-        _options = new NodeWorldOptions(random.Fork(), settings.ReplicatesEffects);
+        _options = new NodeWorldOptions(random.Fork(), settings.ReplicatesEffects)
+        {
+            Rollouts = new RolloutPlan(new SeededRandom(~seed), settings),
+        };
         (_settings, _meters) = (settings, meters);
         _loop = new WorldLoop(random.Fork()) { TurnEnded = OnTurnEnded };
         _network = new SimulatedNetwork(_loop, random.Fork(), _options.Network);
@@ -120,6 +123,7 @@ public sealed partial class NodeWorld
         await UntilAsync(HasLeader, "all nodes must follow one leader");
         _callers.AreDone = true;
         await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
+        await CheckRolloutsAsync();
         await PlayEffectsAsync();
         await SettleAllAsync();
         await WriteLastAsync();

@@ -149,6 +149,9 @@ internal sealed class NodeWorldOptions
     /// <summary>The commands of a run with effects replication, or null in other runs.</summary>
     internal EffectsWorkload? Effects { get; }
 
+    /// <summary>The leader priorities and state machine versions.</summary>
+    internal required RolloutPlan Rollouts { get; init; }
+
     /// <summary>Whether additional groups are created and written to.</summary>
     internal bool HasGroups { get; }
 
@@ -210,6 +213,8 @@ internal sealed class NodeWorldOptions
                 + $"{(IsStateStored ? "on disk" : "in memory")}{(HasGroups ? ", multiple groups" : "")}"
                 + $"{(Effects is null ? "" : $", {Effects}")}"
                 + $"{(HasRot ? ", one disk corrupted" : "")}"
+                + $"{(Rollouts.HasPriorities ? ", leader priorities" : "")}"
+                + $"{(Rollouts.HasVersions ? ", rolling upgrade" : "")}"
                 + $"{(Gathers ? ", inline work" : "")}, receive limit {ReceivedBytesMax >> 10} KiB, clock drift up "
                 + $"to {DriftMax / 1000.0}‰, fsync up to {FlushTimeMax.TotalMilliseconds} ms, join timeout "
                 + $"{JoinTimeout.TotalSeconds} s, latency up to {Network.LatencyMax.TotalMilliseconds} ms, delayed "

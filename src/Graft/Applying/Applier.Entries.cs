@@ -265,6 +265,9 @@ internal sealed partial class Applier
                             fenced
                         );
                 break;
+            case VersionCommand.Form:
+                Activate(VersionCommand.TryRead(command.Span)?.Version ?? 0);
+                break;
             case WriteForm.CompareStates:
                 break;
             case WriteForm.SkipEntry:

@@ -370,6 +370,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             case OpenRequest:
                 _committed = Applied = _rows!.Load(await _disk!.OpenAsync(_context));
                 State.Sessions.Rows = _rows;
+                AcceptVersion();
                 ReportRows();
                 _host.Opened(Position);
                 break;
@@ -410,6 +411,10 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
             await _effects.Parts.DiscardAsync();
             State.Restore(restore.Content);
+
+            // A witness runs no state machine, so it needs no particular version.
+            State.MachineVersion = restore.IsWithoutMachine ? 0 : State.MachineVersion;
+            AcceptVersion();
             if (!restore.IsWithoutMachine && NoStateMachine.FindState(restore.Content) is { } state)
             {
                 await _machine.RestoreAsync(state);

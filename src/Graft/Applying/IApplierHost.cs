@@ -67,6 +67,11 @@ internal interface IApplierHost
     /// </summary>
     void ExecutionMissed(LogIndex entry, string reason);
 
+    /// <summary>
+    /// Called when the log activates a state machine version, and whenever a state is opened or restored.
+    /// </summary>
+    void VersionActivated(int version) { }
+
     /// <summary>Reports a message for the operator.</summary>
     void ReportNotice(string text);
 }

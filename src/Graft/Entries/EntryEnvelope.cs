@@ -119,7 +119,7 @@ internal readonly record struct EntryEnvelope(
     {
         (envelope, command) = (default, default);
         ReadOnlySpan<byte> bytes = payload.Span;
-        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)WriteForm.SkipEntry)
+        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)VersionCommand.Form)
         {
             return false;
         }

@@ -56,6 +56,8 @@ public static class EntryText
             WriteForm.CompareStates => "compare replica states",
             WriteForm.ReportDigest => "report state digest",
             WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) => $"skip entry {skipped}",
+            VersionCommand.Form when VersionCommand.TryRead(command.Span) is { } activation =>
+                $"activate state machine version {activation.Version}",
             _ => envelope.Form.ToString(),
         };
     }

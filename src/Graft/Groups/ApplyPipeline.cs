@@ -470,6 +470,7 @@ internal sealed class ApplyPipeline
         {
             _meters.Node.SnapshotsInstalled.Count(_meters.Tag);
             _services.Events?.SnapshotInstalled(_settings.Group, snapshot);
+            _services.Broadcaster.Publish(new SnapshotInstalledEvent(_settings.Group, snapshot));
         }
 
         IsRestoring = false;

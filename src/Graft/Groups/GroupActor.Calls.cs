@@ -19,6 +19,12 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="PublishedView.Epoch"/>
     internal Epoch Epoch => _view.Epoch;
 
+    /// <inheritdoc cref="GraftGroup.ActiveVersion"/>
+    internal int ActiveVersion => _view.ActiveVersion;
+
+    /// <inheritdoc cref="IVersionedStateMachine.SupportedVersion"/>
+    internal int SupportedVersion => _settings.SupportedVersion;
+
     /// <summary>The index after which the log begins. For tests only: the value is owned by the group's turn.</summary>
     internal LogIndex LogBase => _core.Log.Base.Index;
 
@@ -230,6 +236,22 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="Leadership.TransferAsync"/>
     internal Task<TransferResult> TransferAsync(NodeId? target, TimeSpan timeout, bool isLeaving = false) =>
         _leadership.TransferAsync(target, timeout, isLeaving);
+
+    /// <inheritdoc cref="Leadership.YieldAsync"/>
+    internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term) => _leadership.YieldAsync(claimant, term);
+
+    /// <inheritdoc cref="Leadership.LastRequested"/>
+    internal RequestedTransfer? LastRequestedTransfer => _leadership.LastRequested;
+
+    /// <inheritdoc cref="LeadershipDeferral.WhyUnfit"/>
+    internal Task<string?> WhyUnfitToLeadAsync() =>
+        _inbox.InvokeAsync<string?>((done, now) => done.SetResult(_leadership.Deferral.WhyUnfit(now)));
+
+    /// <summary>Holds commands until <see cref="ReleaseCommands"/>. Call before the first write is submitted.</summary>
+    internal void HoldCommands() => _writes.HoldCommands();
+
+    /// <inheritdoc cref="WriteProposer.ReleaseCommands"/>
+    internal void ReleaseCommands() => _inbox.Post(_ => _writes.ReleaseCommands());
 
     /// <inheritdoc cref="GroupMembers.PlanAsync"/>
     internal Task<MembersPlan> PlanMembersAsync(MembersRequest request) => _members.PlanAsync(request);

@@ -4,8 +4,8 @@ namespace Graft;
 
 /// <summary>
 /// <content>
-/// Handles the applier's reports. Except for operator notices, each is queued as an input and passed to the affected
-/// components in the group's turn.
+/// Handles the applier's reports. Except for notices and versions, each is queued as an input and passed to the
+/// affected components in the group's turn.
 /// </content>
 /// </summary>
 internal sealed partial class GroupActor : IApplierHost
@@ -26,6 +26,15 @@ internal sealed partial class GroupActor : IApplierHost
     }
 
     void IApplierHost.ReportNotice(string text) => ReportNotice(text);
+
+    // Not queued, so that a read that follows the activation in the log also sees the version.
+    void IApplierHost.VersionActivated(int version)
+    {
+        if (_view.RaiseVersion(version) && !IsStopped)
+        {
+            _services.Broadcaster.Publish(new VersionActivatedEvent(Id, version));
+        }
+    }
 
     void IApplierHost.Opened(StatePosition position) =>
         _inbox.Post(now =>

@@ -30,6 +30,10 @@ internal sealed class GroupMembers(
     // The members' status as of this leader's last poll.
     private MemberStatus[] _seen = [];
 
+    // The configuration that the published membership events add up to.
+    private Membership _published = core.Membership;
+    private bool _isRemovalPublished;
+
     /// <summary>
     /// The index of the committed configuration that removed this node, as reported by an authoritative node.
     /// </summary>
@@ -207,8 +211,54 @@ internal sealed class GroupMembers(
         return true;
     }
 
-    /// <summary>Clears the removal once a leader treats this node as a member again.</summary>
-    internal void FollowCore() => RemovedAt = core.IsRetired ? RemovedAt : null;
+    /// <summary>
+    /// Clears the removal once a leader treats this node as a member again, and publishes membership events.
+    /// </summary>
+    internal void FollowCore()
+    {
+        RemovedAt = core.IsRetired ? RemovedAt : null;
+        if (!ReferenceEquals(_published, core.Membership) && IsSettled)
+        {
+            PublishChanges(core.Membership);
+        }
+
+        // A removed node may never receive the configuration that removes it.
+        if (RemovedAt is not null && !_isRemovalPublished && _published.Contains(core.Id))
+        {
+            services.Broadcaster.Publish(new MemberRemovedEvent(id, core.Id));
+            _isRemovalPublished = true;
+        }
+    }
+
+    /// <summary>Whether the configuration at the given index is the latest one, is committed and isn't joint.</summary>
+    internal bool IsSettledAt(LogIndex configuration) => IsSettled && core.MembershipIndex == configuration;
+
+    private bool IsSettled => !core.Membership.IsJoint && core.MembershipIndex <= core.CommitIndex;
+
+    private void PublishChanges(Membership committed)
+    {
+        foreach (Member member in committed.Members)
+        {
+            if (_published.Find(member.Id) is not { } before || (member.Id == core.Id && _isRemovalPublished))
+            {
+                services.Broadcaster.Publish(new MemberAddedEvent(id, member));
+            }
+            else if (before.Role != member.Role)
+            {
+                services.Broadcaster.Publish(new MemberRoleChangedEvent(id, member));
+            }
+        }
+
+        foreach (Member member in _published.Members)
+        {
+            if (!committed.Contains(member.Id) && !(member.Id == core.Id && _isRemovalPublished))
+            {
+                services.Broadcaster.Publish(new MemberRemovedEvent(id, member.Id));
+            }
+        }
+
+        (_published, _isRemovalPublished) = (committed, false);
+    }
 
     // Addresses are stored in payloads, which a witness lacks, so fall back to the addresses learned from connections.
     private ImmutableArray<(NodeId Node, string Address)> ListAddresses() =>

@@ -28,6 +28,9 @@ internal sealed record GroupServices
     /// <summary>Writes events to the host's logger. Null if no logger is configured.</summary>
     internal NodeEvents? Events { get; init; }
 
+    /// <summary>Publishes events to the application.</summary>
+    internal required EventBroadcaster Broadcaster { get; init; }
+
     /// <summary>The names of the nodes, for messages.</summary>
     internal NodeNameTable? Names { get; init; }
 

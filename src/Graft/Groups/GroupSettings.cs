@@ -7,6 +7,9 @@ internal sealed record GroupSettings
 {
     internal GroupId Group { get; init; }
 
+    /// <inheritdoc cref="IVersionedStateMachine.SupportedVersion"/>
+    internal int SupportedVersion { get; init; }
+
     /// <summary>The timeout for calls that don't specify one.</summary>
     internal TimeSpan DefaultTimeout { get; init; } = TimeSpan.FromSeconds(10);
 

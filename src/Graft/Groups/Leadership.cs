@@ -25,6 +25,8 @@ internal sealed class Leadership(
     private TaskCompletionSource? _begun;
     private string? _stopped;
     private TaskCompletionSource<TransferResult>? _transfer;
+    private bool _isTransferRequested;
+    private volatile RequestedTransfer? _lastRequested;
 
     // A transfer that has succeeded, and whose caller waits until the target has a leadership token.
     private (TaskCompletionSource<TransferResult> Caller, TransferResult Result, Instant Deadline)? _succeeded;
@@ -97,7 +99,7 @@ internal sealed class Leadership(
                 TransferRefusal refusal = core.TransferLeadership(target, timeout, isLeaving, now);
                 if (refusal == TransferRefusal.None)
                 {
-                    _transfer = done;
+                    (_transfer, _isTransferRequested) = (done, !isLeaving);
                 }
                 else
                 {
@@ -111,6 +113,48 @@ internal sealed class Leadership(
                 }
             }
         );
+
+    /// <summary>
+    /// The requested transfer by which this node gave up leadership, or null if it has led since. Thread-safe.
+    /// </summary>
+    internal RequestedTransfer? LastRequested => _lastRequested;
+
+    /// <summary>Transfers leadership to a voter that has a higher priority, unless that would disrupt work.</summary>
+    /// <param name="claimant">The voter.</param>
+    /// <param name="term">The term for which the voter has checked that no requested transfer is undone.</param>
+    /// <returns>Null once the transfer has finished, with any outcome; otherwise the reason for the refusal.</returns>
+    internal async Task<string?> YieldAsync(NodeId claimant, Term term)
+    {
+        var finished = new TaskCompletionSource<TransferResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        string? refusal = await inbox.InvokeAsync<string?>(
+            (done, now) =>
+            {
+                string? reason =
+                    core.Role != Role.Leader || core.Term != term ? "the leader has just changed"
+                    : Deferral.HasLongWrite ? "the leader is executing a long write"
+                    : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex
+                        ? "a membership change is in progress"
+                    : core.TransferLeadership(claimant, electionTimeout, isLeaving: false, now) switch
+                    {
+                        TransferRefusal.None => null,
+                        TransferRefusal.InProgress => "another leadership transfer is in progress",
+                        _ => "the leader considers it unreachable or too far behind",
+                    };
+                if (reason is null)
+                {
+                    (_transfer, _isTransferRequested) = (finished, false);
+                }
+
+                done.SetResult(reason);
+            }
+        );
+        if (refusal is null)
+        {
+            await finished.Task;
+        }
+
+        return refusal;
+    }
 
     // A cancelable wait resumes on the thread that completes the awaited task. This wrapper's task completes on the
     // caller's context instead.
@@ -154,6 +198,11 @@ internal sealed class Leadership(
             }
         }
 
+        if (_transfer is not null && _isTransferRequested && result.Outcome != TransferOutcome.TimedOut)
+        {
+            _lastRequested = core.Role == Role.Leader ? null : new RequestedTransfer(result.Target, now);
+        }
+
         _transfer = null;
         services.Events?.Transferred(id, result);
     }
@@ -186,6 +235,7 @@ internal sealed class Leadership(
     {
         Deferral.BeginLeading(now);
         _awaitsFirstToken = true;
+        _lastRequested = null;
         Cancel(ref _leading);
         Consider(now);
     }
@@ -243,6 +293,7 @@ internal sealed class Leadership(
         ReportSuccess();
         _transfer?.TrySetException(new RejectedException(RejectReason.Stopping, reason));
         Volatile.Write(ref _stopped, reason);
+        services.Broadcaster.Forget(id);
         Cancel(ref _leading);
         Cancel(ref _inTouch);
         Interlocked.Exchange(ref _begun, null)?.TrySetResult();
@@ -287,6 +338,7 @@ internal sealed class Leadership(
     private void FollowLeader(GroupView before, GroupView after)
     {
         Cancel(ref _reign);
+        services.Broadcaster.Publish(new LeaderChangedEvent(id, after.Leader, after.Term));
         if (before.Role == Role.Leader && after.Role != Role.Leader)
         {
             services.Events?.LeadsNoMore(id, after.Term, StepDownReason(before, after));

@@ -76,6 +76,17 @@ internal sealed class LeadershipDeferral(
     /// <inheritdoc cref="VoterClocks.Compare"/>
     internal TimeSpan CompareClocks(Instant now) => _clock.Voters.Compare(now);
 
+    /// <summary>Returns why this follower would be a poor leader, or null if it is fit to lead.</summary>
+    internal string? WhyUnfit(Instant now) =>
+        core.Membership.Find(core.Id) is not { Role: MemberRole.Voter, IsWitness: false } || core.IsRetired
+            ? "it is not a voter"
+        : apply.Halted is not null || poison.IsDelayingSuspect ? "its state machine has halted"
+        : apply.IsRestoring || core.IsReceivingSnapshot ? "it is restoring its state"
+        : log.IsLowOnSpace ? "it is low on disk space"
+        : core.Status(now) is { IsRepairing: true } ? "it is recovering lost log entries"
+        : CompareClocks(now) < TimeSpan.Zero ? "its clock is ahead of the other voters' clocks"
+        : null;
+
     /// <summary>Returns the timestamp for new entries, which is the time that state machines see.</summary>
     internal long TimeForEntries(Instant now)
     {

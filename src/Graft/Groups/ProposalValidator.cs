@@ -21,6 +21,12 @@ internal sealed class ProposalValidator(
                 RejectReason.MembersRefused,
                 $"The members of {group} changed after they were listed for the new group. Retry the request."
             )
+        : write.Form == VersionCommand.Form
+        && !members.IsSettledAt(VersionCommand.TryRead(write.Command.Span)?.Configuration ?? default)
+            ? new RejectedException(
+                RejectReason.MembersRefused,
+                $"The members of {group} changed after they reported their versions."
+            )
         : !HasDiskSpaceFor(write) ? CreateDiskFullError()
         : null;
 

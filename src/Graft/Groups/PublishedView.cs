@@ -8,6 +8,7 @@ internal sealed class PublishedView(GroupView first)
     private GroupView _view = first;
     private ulong _epoch = first.Membership.Epoch.Value;
     private ulong _readable;
+    private int _version;
 
     /// <summary>The group's state as of the last turn.</summary>
     internal GroupView Now => Volatile.Read(ref _view);
@@ -37,6 +38,18 @@ internal sealed class PublishedView(GroupView first)
                 Interruptions = _view.Interruptions + (reason is null ? 0 : 1),
             }
         );
+
+    /// <inheritdoc cref="GraftGroup.ActiveVersion"/>
+    internal int ActiveVersion => Volatile.Read(ref _version);
+
+    /// <summary>Publishes the active version. Unlike the other methods, called by the apply loop.</summary>
+    /// <returns>False if the version is not new, as when a rebuild replays the log.</returns>
+    internal bool RaiseVersion(int version)
+    {
+        bool isNew = version > _version;
+        Volatile.Write(ref _version, Math.Max(version, _version));
+        return isNew;
+    }
 
     internal void SetDivergence(string? divergence) =>
         Volatile.Write(ref _view, _view with { Divergence = divergence });

@@ -375,11 +375,16 @@ internal sealed class Snapshotter
     private void ReportNotice(string text) => _services.Failure.ReportNotice(_settings.Group, text);
 
     // The snapshot is durable, so the log may be compacted up to the snapshot's last entry.
-    private void OnWritten(Snapshot snapshot, Instant now)
+    private void OnWritten(Snapshot snapshot, Instant now, bool isFetched = false)
     {
         (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
         _meters.Node.SnapshotsTaken.Count(_meters.Tag);
         _services.Events?.SnapshotTaken(_settings.Group, snapshot);
+        if (!isFetched)
+        {
+            _services.Broadcaster.Publish(new SnapshotTakenEvent(_settings.Group, snapshot.Last, snapshot.Bytes));
+        }
+
         if (_core.AwaitsGap && snapshot.Last.Index > _core.Log.Last.Index)
         {
             _gap.Cross(snapshot, now);
@@ -449,7 +454,7 @@ internal sealed class Snapshotter
     {
         if (Expected is { } expected && expected.Last == last)
         {
-            OnWritten(expected, now);
+            OnWritten(expected, now, isFetched: true);
             _apply.Restore(last);
 
             // Delete the snapshots of the diverged state.

@@ -44,6 +44,9 @@ internal sealed class WriteProposer
     private readonly List<PendingWrite> _held = [];
     private Instant _expiresAt = Instant.Never;
 
+    // Commands waiting until a restarted node knows that the group still exists. Null if nothing needs to wait.
+    private List<PendingWrite>? _unconfirmed;
+
     internal WriteProposer(
         WritePath path,
         ExecutionCrashMarker crashes,
@@ -65,7 +68,7 @@ internal sealed class WriteProposer
     internal AppendedWrites Appended { get; }
 
     /// <summary>The number of writes waiting for a leader.</summary>
-    internal int Held => _held.Count;
+    internal int Held => _held.Count + (_unconfirmed?.Count ?? 0);
 
     /// <summary>The earliest time at which a write may expire or the next batch is due.</summary>
     internal Instant NextDeadline =>
@@ -86,8 +89,38 @@ internal sealed class WriteProposer
     /// <summary>Queues writes for <see cref="Propose(Instant)"/>.</summary>
     internal void Enqueue(List<PendingWrite> writes)
     {
-        _arrived.AddRange(writes);
+        if (_unconfirmed is { } waiting)
+        {
+            HoldUnconfirmed(writes, waiting);
+        }
+        else
+        {
+            _arrived.AddRange(writes);
+        }
+
         writes.Clear();
+    }
+
+    /// <inheritdoc cref="GroupActor.HoldCommands"/>
+    internal void HoldCommands() => _unconfirmed = [];
+
+    /// <summary>Lets the held commands proceed, because the group still exists.</summary>
+    internal void ReleaseCommands()
+    {
+        _arrived.InsertRange(0, _unconfirmed ?? []);
+        _unconfirmed = null;
+    }
+
+    private void HoldUnconfirmed(List<PendingWrite> writes, List<PendingWrite> waiting)
+    {
+        foreach (PendingWrite write in writes)
+        {
+            // A write that is bound to the current leadership can't wait. Only groups that are never deleted have any.
+            bool mustWait = write is { Form: WriteForm.Command, Options.IsNeverHeld: false };
+            (mustWait && _members.WhyRemoved is null ? waiting : _arrived).Add(write);
+            _expiresAt = Instant.Earlier(_expiresAt, _services.Clock.Now + PendingRead.SweepInterval);
+            _expiresAt = Instant.Earlier(_expiresAt, write.Deadline);
+        }
     }
 
     /// <summary>
@@ -447,6 +480,10 @@ internal sealed class WriteProposer
 
         RefuseLate(_held, now);
         RefuseLate(_arrived, now);
+        if (_unconfirmed is { } waiting)
+        {
+            RefuseLate(waiting, now);
+        }
     }
 
     private void RefuseLate(List<PendingWrite> waiting, Instant now) =>
@@ -464,10 +501,18 @@ internal sealed class WriteProposer
             _intake.Refuse(
                 write,
                 _core.Leader is null
-                    ? new RejectedException(
-                        RejectReason.NoLeader,
-                        $"Timed out waiting for a leader of {Group}. {_outage.Explain(now)}"
-                    )
+                        ? new RejectedException(
+                            RejectReason.NoLeader,
+                            $"Timed out waiting for a leader of {Group}. {_outage.Explain(now)}"
+                        )
+                    : waiting == _unconfirmed
+                        ? new RejectedException(
+                            RejectReason.TimedOut,
+                            $"Timed out waiting for {GroupRegistry.First}, whose log this node must apply "
+                                + "after a restart "
+                                + $"to confirm that {Group} was not deleted. "
+                                + $"Check that {GroupRegistry.First} has a leader."
+                        )
                     : new RejectedException(
                         RejectReason.TimedOut,
                         $"Timed out waiting for the leader of {Group} to accept the command.",
@@ -480,6 +525,8 @@ internal sealed class WriteProposer
     /// <summary>Rejects the writes that are waiting for a leader.</summary>
     internal void RefuseHeld(Func<PendingWrite, Exception> createError)
     {
+        _held.AddRange(_unconfirmed ?? []);
+        _unconfirmed?.Clear();
         foreach (PendingWrite write in _held)
         {
             _intake.Refuse(write, createError(write));

@@ -114,6 +114,13 @@ public sealed class GraftOptions
         set => Node.ElectionTimeout = value;
     }
 
+    /// <inheritdoc cref="NodeOptions.LeaderPriority"/>
+    public int LeaderPriority
+    {
+        get => Node.LeaderPriority;
+        set => Node.LeaderPriority = value;
+    }
+
     /// <inheritdoc cref="NodeOptions.DefaultTimeout"/>
     public TimeSpan DefaultTimeout
     {

@@ -38,6 +38,9 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <inheritdoc/>
     public CancellationToken Leadership => _hosted.Node?.Group().Leadership ?? new CancellationToken(canceled: true);
 
+    /// <inheritdoc/>
+    public int ActiveVersion => _hosted.Node?.Group().ActiveVersion ?? 0;
+
     /// <summary>Waits until the node has started and, if configured to, has joined the cluster.</summary>
     /// <param name="cancellation">Cancels the wait. The node continues to start.</param>
     /// <exception cref="OperationCanceledException">

@@ -28,6 +28,12 @@ internal sealed class CallService(
     /// <summary>Null if the node is backed up in another way.</summary>
     internal BackupService? Backups { private get; init; }
 
+    /// <summary>Serves <see cref="CallMethod.Profile"/>.</summary>
+    internal required Func<GroupActor, MemberProfile> Profile { private get; init; }
+
+    /// <summary>Serves <see cref="CallMethod.ClaimLeadership"/>, given the caller, the term and the priority.</summary>
+    internal required Func<GroupActor, NodeId, Term, int, Task<string?>> YieldLeadership { private get; init; }
+
     internal async ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
         // The response reveals no data, so any client that may connect may ask.
@@ -88,6 +94,11 @@ internal sealed class CallService(
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),
+                CallMethod.Profile when request.Caller.Node is not null => Done(Profile(group).Encode()) with
+                {
+                    ChangedNothing = true,
+                },
+                CallMethod.ClaimLeadership => await YieldLeadershipAsync(group, request),
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,
@@ -244,6 +255,15 @@ internal sealed class CallService(
                 ChangedNothing = true,
             }
             : Malformed("a node's check before a switch to effects replication");
+
+    private async ValueTask<CallReply> YieldLeadershipAsync(GroupActor group, CallRequest request)
+    {
+        var reader = new WireReader(request.Body.Span);
+        (var term, int priority) = (new Term(reader.ReadUInt64()), (int)reader.ReadUInt32());
+        return request.Caller.Node is { } caller && !reader.HasFailed
+            ? Done(Encoding.UTF8.GetBytes(await YieldLeadership(group, caller, term, priority) ?? ""))
+            : Malformed("a node's claim to leadership");
+    }
 
     private CallReply HandleNotification(CallRequest request)
     {

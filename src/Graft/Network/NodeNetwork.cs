@@ -173,14 +173,22 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     /// Closes the links to nodes that share no group with this one. Replying to their last message creates a link, and
     /// another node may have their address by now.
     /// </summary>
-    internal void DropNonMembers() =>
-        _endpoint.EndLinks(
-            node =>
-                Array.Exists(_runtime.AllGroups(), group =>
-                    group.View.Removed is null && group.View.Membership.Contains(node)
-                ),
-            _options.SilenceMax
-        );
+    internal void DropNonMembers()
+    {
+        _endpoint.EndLinks(IsMember, _options.SilenceMax);
+        _runtime.Callbacks.Broadcaster.RetainPeers(IsMember);
+    }
+
+    private bool IsMember(NodeId node) =>
+        Array.Exists(_runtime.AllGroups(), group => group.View.Removed is null && group.View.Membership.Contains(node));
+
+    private void PublishUnreachable(NodeId node, string reason)
+    {
+        if (IsMember(node))
+        {
+            _runtime.Callbacks.Broadcaster.Publish(new PeerUnreachableEvent(node, reason));
+        }
+    }
 
     public NodeAddress? AddressOf(NodeId node) => _addresses.Find(node);
 
@@ -321,6 +329,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     void IEndpointHost.PeerRefused(NodeId node, HelloRefusal refusal)
     {
         _runtime.Events?.LinkRefused(node, refusal);
+        PublishUnreachable(node, refusal.Text);
         if (refusal.Code == RefusalCode.OtherCluster)
         {
             _conflicts.Replaced(node, new ClusterId(refusal.Held));
@@ -362,6 +371,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         RecordTimeout(node, welcome.ElectionTimeout);
         _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);
+        _runtime.Callbacks.Broadcaster.Publish(new PeerReachableEvent(node));
         RecordAdvertised(node, welcome.Advertised);
     }
 
@@ -387,6 +397,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     void IEndpointHost.PeerLost(NodeId node, string why)
     {
         _runtime.Events?.LinkDown(node, why);
+        PublishUnreachable(node, why);
         _runtime.ReportUnreachable(node);
     }
 
@@ -438,6 +449,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         if (what is { Kind: NetworkEventKind.LinkFailed, Node: { } node })
         {
             _startupGate.OnResponded(node);
+            PublishUnreachable(node, what.Text);
             _addresses.Miss(node, what.Remote);
             if (_addresses.Find(node) is { } next)
             {
@@ -472,6 +484,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     private async Task CloseAsync()
     {
+        // End the event streams first, so that closing the links isn't reported as a failure of the peers.
+        _runtime.Callbacks.Broadcaster.Complete();
         _startupGate.Close();
         await _downloads.EndAsync();
         await _endpoint.DisposeAsync();

@@ -12,7 +12,7 @@ namespace Graft;
 /// <see cref="ValueTask{T}"/> only once, because the underlying source is reused. A call without a timeout uses
 /// <see cref="NodeOptions.DefaultTimeout"/>.
 /// </remarks>
-public sealed class GraftGroup
+public sealed partial class GraftGroup
 {
     private readonly GroupActor _actor;
     private readonly LeaderRequests _leaderRequests;

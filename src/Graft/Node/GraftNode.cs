@@ -42,6 +42,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     private readonly ClusterJoiner _joiner;
     private readonly NodeMaintenance _maintenance;
     private readonly Leaving _leaving;
+    private readonly LeaderPriorities _priorities;
     private readonly TaskCompletionSource<Removal> _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
 #pragma warning disable CA2213 // No timer or wait handle to dispose, and a node may fail during shutdown.
@@ -67,10 +68,12 @@ public sealed partial class GraftNode : IAsyncDisposable
         };
         CancellationToken stopping = _stopping.Token;
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
+        _priorities = new LeaderPriorities(runtime, network.Endpoint, options);
         _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,
+            Supplement = _priorities.Describe,
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
@@ -86,6 +89,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             search,
             joins,
             _groupRequests,
+            _priorities,
             options,
             stopping
         );
@@ -398,6 +402,7 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     private async Task LeaveOrHandOverAsync()
     {
+        BeginDraining();
         CancelWork();
         await _maintenance.EndAsync();
 
@@ -454,9 +459,12 @@ public sealed partial class GraftNode : IAsyncDisposable
             _options.EntryMemoryMax
         );
         _removals.Recall();
+        GroupActor[] unconfirmed = _runtime.HoldRestoredGroups();
         await _network.StartAsync(
             new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification)
             {
+                Profile = _priorities.ProfileOf,
+                YieldLeadership = _priorities.YieldAsync,
                 Router = _router,
                 Backups = _options.HasDatabaseBackup ? null : new BackupService(_runtime, _stopping.Token),
             },
@@ -464,7 +472,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         );
         _runtime.Events?.SetName(Id, _addresses.Announced);
         GroupActor? own = _runtime.FindOrCreate(DefaultGroup);
-        _maintenance.SettleGroups();
+        _maintenance.SettleGroups(unconfirmed);
         GroupActor[] missing = await _joiner.RunAsync(own, isNewNode, cancellation);
         await _network.HandshakesDoneAsync();
         if (Failed is { IsCompletedSuccessfully: true } failed && await failed is OutdatedDirectoryException outdated)

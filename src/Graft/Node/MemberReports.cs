@@ -27,12 +27,15 @@ internal sealed class MemberReports
     )
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
-        Vitals = vitals ?? DescribeSelfAsync;
+        Vitals = async () => Supplement!(await (vitals ?? DescribeSelfAsync)());
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
     /// <summary>Returns this node's health report.</summary>
     internal Func<ValueTask<NodeVitals>> Vitals { get; }
+
+    /// <summary>Adds what only the node knows to a health report, which may come from the application.</summary>
+    internal required Func<NodeVitals, NodeVitals> Supplement { get; init; }
 
     /// <summary>Receives notifications that other nodes send to the application.</summary>
     internal Action<ReadOnlyMemory<byte>>? OnNotification { get; init; }

@@ -12,6 +12,7 @@ internal sealed class NodeMaintenance(
     RemovalSearch search,
     GroupJoins joins,
     GroupRequests requests,
+    LeaderPriorities priorities,
     NodeOptions options,
     CancellationToken stopping
 )
@@ -25,12 +26,20 @@ internal sealed class NodeMaintenance(
     /// <summary>The timeout for a query to another member.</summary>
     internal static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
 
+    private readonly VersionActivation _versions = new(runtime, network.Endpoint, stopping);
     private Task _settling = Task.CompletedTask;
+    private Task _confirming = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
 
-    /// <summary>Starts determining which groups a corrupt log may have contained.</summary>
-    internal void SettleGroups() =>
+    /// <summary>
+    /// Starts determining which groups a corrupt log may have contained, and whether the restored groups still exist.
+    /// </summary>
+    /// <param name="unconfirmed">The result of <see cref="NodeRuntime.HoldRestoredGroups"/>.</param>
+    internal void SettleGroups(GroupActor[] unconfirmed)
+    {
         _settling = runtime.RunUntilStopAsync(() => runtime.SettleGroupsAsync(QueryGroupsAsync, stopping));
+        _confirming = runtime.RunUntilStopAsync(() => runtime.ConfirmGroupsAsync(unconfirmed, stopping));
+    }
 
     /// <summary>Starts the remaining maintenance once the node is up.</summary>
     /// <param name="missing">The configured groups that the node is not yet a member of.</param>
@@ -40,6 +49,7 @@ internal sealed class NodeMaintenance(
     internal async Task EndAsync()
     {
         await _settling;
+        await _confirming;
         await _watching;
     }
 
@@ -57,7 +67,10 @@ internal sealed class NodeMaintenance(
                 )
             )
         );
+        Task claiming = runtime.RunUntilStopAsync(() => priorities.RunAsync(stopping));
         await runtime.RunUntilStopAsync(MaintainAsync);
+        await claiming;
+        await _versions.Round;
         await joining;
         await joins.Arrived;
     }
@@ -66,6 +79,8 @@ internal sealed class NodeMaintenance(
     {
         while (true)
         {
+            _versions.Poll();
+
             // This includes groups that have started since the last round.
             if (!await addresses.IsAnnouncedAsync(stopping) && options.HasSeeds)
             {

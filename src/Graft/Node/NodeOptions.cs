@@ -11,6 +11,9 @@ namespace Graft;
 /// </remarks>
 public sealed class NodeOptions
 {
+    /// <summary>The highest valid <see cref="LeaderPriority"/>.</summary>
+    internal const int LeaderPriorityMax = 1000;
+
     /// <summary>
     /// Gets or sets the directory for the node's log and snapshots. Only one process can use the directory at a time.
     /// Required unless <see cref="NodeSeams.Disk"/> is supplied.
@@ -152,6 +155,35 @@ public sealed class NodeOptions
     /// </remarks>
     public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>
+    /// Gets or sets this node's preference for leadership, from 0 to 1,000. A healthy voter takes over from a leader
+    /// that has a lower priority. Applies to all groups.
+    /// </summary>
+    /// <remarks>Priorities don't affect elections, so any voter can replace a failed leader without delay.</remarks>
+    public int LeaderPriority { get; set; }
+
+    /// <summary>
+    /// Gets or sets how long this node must be healthy, under the same leader, before it takes over because of its
+    /// priority. Must be between 50 ms and one hour.
+    /// </summary>
+    /// <remarks>
+    /// Each time the node loses leadership within 30 delays of taking over, it waits four times as long, up to 256
+    /// delays.
+    /// </remarks>
+    public TimeSpan LeaderPriorityDelay { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Gets or sets how long priorities don't undo a leadership transfer that was requested from this node. Must be
+    /// between zero and one day.
+    /// </summary>
+    public TimeSpan LeaderPriorityPause { get; set; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>
+    /// A group whose leadership the host moves along with the default group's. Priorities never move this group, and
+    /// the node takes over only once it could lead this group too.
+    /// </summary>
+    internal GroupId? DependentGroup { get; set; }
+
     /// <summary>Gets or sets the timeout for calls that don't specify one. Must be positive.</summary>
     /// <remarks>The default of ten seconds is enough for several elections.</remarks>
     public TimeSpan DefaultTimeout { get; set; } = TimeSpan.FromSeconds(10);
@@ -282,6 +314,22 @@ public sealed class NodeOptions
         Require(
             ElectionTimeout >= TimeSpan.FromMilliseconds(50) && ElectionTimeout <= TimeSpan.FromMinutes(1),
             $"ElectionTimeout ({ElectionTimeout}) must be between 50 ms and 1 minute."
+        );
+        Require(
+            LeaderPriority is >= 0 and <= LeaderPriorityMax,
+            $"LeaderPriority ({LeaderPriority}) must be between 0 and {LeaderPriorityMax}."
+        );
+        Require(
+            LeaderPriority == 0 || JoinAs != MemberKind.Witness,
+            "LeaderPriority must be 0 on a witness, because a witness can't become the leader."
+        );
+        Require(
+            LeaderPriorityDelay >= TimeSpan.FromMilliseconds(50) && LeaderPriorityDelay <= TimeSpan.FromHours(1),
+            $"LeaderPriorityDelay ({LeaderPriorityDelay}) must be between 50 ms and 1 hour."
+        );
+        Require(
+            LeaderPriorityPause >= TimeSpan.Zero && LeaderPriorityPause <= TimeSpan.FromDays(1),
+            $"LeaderPriorityPause ({LeaderPriorityPause}) must be between zero and 1 day."
         );
         Require(DefaultTimeout > TimeSpan.Zero, $"DefaultTimeout ({DefaultTimeout}) must be positive.");
         Require(OutagePatience >= TimeSpan.Zero, $"OutagePatience ({OutagePatience}) must not be negative.");

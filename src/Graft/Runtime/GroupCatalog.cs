@@ -20,6 +20,9 @@ internal sealed class GroupCatalog(bool mayLack)
     // Kept because a member that hasn't applied the deletion yet keeps sending messages for the group.
     private readonly SortedSet<GroupId> _deleted = [];
 
+    // Groups whose deletion this node has applied, even if it hasn't stopped them yet.
+    private readonly SortedSet<GroupId> _deletionLogged = [];
+
     // Groups that were started on this node before Settle, and so were presumed to be missing from the corrupt log.
     private readonly SortedSet<GroupId> _doubted = [];
 
@@ -38,6 +41,7 @@ internal sealed class GroupCatalog(bool mayLack)
             if (members.Members.IsEmpty)
             {
                 _created.Remove(id);
+                _deletionLogged.Add(id);
             }
             else
             {
@@ -80,6 +84,14 @@ internal sealed class GroupCatalog(bool mayLack)
         lock (_gate)
         {
             return _deleted.Contains(id);
+        }
+    }
+
+    internal bool IsDeletionLogged(GroupId id)
+    {
+        lock (_gate)
+        {
+            return _deletionLogged.Contains(id);
         }
     }
 

@@ -8,10 +8,55 @@ namespace Graft;
 /// </summary>
 internal sealed partial class NodeRuntime
 {
+    private static readonly TimeSpan ConfirmPause = TimeSpan.FromMilliseconds(50);
+
     private readonly List<Task> _deleting = [];
 
     /// <summary>Whether this node knows that the cluster has deleted a group.</summary>
     internal bool IsDeleted(GroupId id) => _catalog.IsDeleted(id);
+
+    /// <summary>
+    /// Makes the groups that were restored from the log hold their commands, because the cluster may have deleted them
+    /// while this node was down. Call before the node accepts writes.
+    /// </summary>
+    /// <returns>The groups to pass to <see cref="ConfirmGroupsAsync"/>.</returns>
+    internal GroupActor[] HoldRestoredGroups()
+    {
+        GroupActor[] restored = Array.FindAll(AllGroups(), static group => group.Id != GroupRegistry.First);
+        Array.ForEach(restored, static group => group.HoldCommands());
+        return restored;
+    }
+
+    /// <summary>
+    /// Waits until this node has applied every deletion that preceded its start, and then releases the commands of the
+    /// groups that remain (docs/internals/node.md, G8).
+    /// </summary>
+    internal async Task ConfirmGroupsAsync(GroupActor[] restored, CancellationToken stopping)
+    {
+        // A node that can't apply the default group's log would wait forever, so it serves its groups unconfirmed.
+        while (
+            restored.Length > 0
+            && Find(GroupRegistry.First)
+                is { IsStopped: false, View: { IsWitness: false, Halted: null, Removed: null } } first
+        )
+        {
+            try
+            {
+                await ReadGroupsAsync(first, SettlePause, stopping);
+                break;
+            }
+            catch (GraftException)
+            {
+                await Task.Delay(ConfirmPause, Clock.Time, stopping);
+            }
+        }
+
+        // A deleted group rejects its commands when it stops.
+        foreach (GroupActor group in restored.Where(group => !_catalog.IsDeletionLogged(group.Id)))
+        {
+            group.ReleaseCommands();
+        }
+    }
 
     /// <summary>Handles a member's report that the cluster has deleted a group.</summary>
     /// <remarks>

@@ -127,6 +127,7 @@ internal sealed partial class NodeRuntime
 
     private GroupActor Add(GroupId id, GroupSetup setup, RestoredState state)
     {
+        int supportedVersion = MachineVersion.Of(setup.Machine);
         var options = new RaftOptions
         {
             Cluster = Identity.Cluster,
@@ -159,6 +160,7 @@ internal sealed partial class NodeRuntime
             setup.Settings with
             {
                 Group = id,
+                SupportedVersion = supportedVersion,
             },
             options,
             state,

@@ -282,6 +282,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             Flushes = Flushes,
             Meters = Meters,
             Events = Events,
+            Broadcaster = Callbacks.Broadcaster,
             Snapshots = Snapshots,
             Memory = new EntryMemory(entryMemoryMax, ScheduleAllGroups),
             Lane = new BackgroundIoQueue(Scheduler, this, "graft-disk") { Latency = pace },

@@ -3,6 +3,9 @@ namespace Graft;
 /// <summary>The callbacks through which a <see cref="NodeRuntime"/> notifies the layers above it.</summary>
 internal sealed class RuntimeCallbacks
 {
+    /// <summary>Publishes events to the application.</summary>
+    internal EventBroadcaster Broadcaster { get; } = new();
+
     /// <summary>Called in a separate work item for conditions that need an operator's action.</summary>
     internal Action<GroupAlarm>? Alarmed { get; set; }
 

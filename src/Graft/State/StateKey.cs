@@ -39,7 +39,7 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
         key = default;
         if (
             bytes.IsEmpty
-            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.Void
+            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.MachineVersion
             || bytes.Length != LengthOf((StateRowKind)bytes[0])
         )
         {
@@ -57,7 +57,7 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
     private static int LengthOf(StateRowKind kind) =>
         kind switch
         {
-            StateRowKind.Head => 1,
+            StateRowKind.Head or StateRowKind.MachineVersion => 1,
             StateRowKind.Answer => 17,
             _ => 9,
         };

@@ -17,4 +17,6 @@ internal enum StateRowKind : byte
     Skip = 6,
 
     Void = 7,
+
+    MachineVersion = 8,
 }

@@ -20,6 +20,7 @@ namespace Graft;
 /// group     5, group                   the initial members (MembershipCodec)
 /// skip      6, index                   1: the entry was skipped
 /// void      7, index                   1: the entry was void
+/// version   8                          the active state machine version i32; no row for version 0
 /// </code>
 /// </remarks>
 internal sealed class StateRows(SystemState state, MachineContext context)
@@ -60,6 +61,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         foreach (LogIndex entry in state.Executions.Voids.Entries)
         {
             MarkChanged(new StateKey(StateRowKind.Void, entry.Value));
+        }
+
+        if (state.MachineVersion > 0)
+        {
+            MarkChanged(new StateKey(StateRowKind.MachineVersion));
         }
 
         state.Sessions.MarkAllChanged(this);
@@ -103,6 +109,10 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                     break;
                 case StateRowKind.Void:
                     state.Executions.Voids.Add(new LogIndex(key.Owner));
+                    break;
+                case StateRowKind.MachineVersion:
+                    Require(value.Length == sizeof(int), key);
+                    state.MachineVersion = BinaryPrimitives.ReadInt32LittleEndian(value.Span);
                     break;
                 case StateRowKind.Session:
                     Require(state.Sessions.TryReadRow(key, value), key);
@@ -152,6 +162,10 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                 return Mark;
             case StateRowKind.Void:
                 return null;
+            case StateRowKind.MachineVersion:
+                byte[] version = new byte[sizeof(int)];
+                BinaryPrimitives.WriteInt32LittleEndian(version, state.MachineVersion);
+                return version;
             default:
                 return state.Sessions.RowOf(key);
         }

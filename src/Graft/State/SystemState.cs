@@ -11,7 +11,7 @@ namespace Graft;
 /// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
-///      0     4  version: the lowest of 2, 3 and 4 that can hold the state, so that older versions can read it
+///      0     4  version: the lowest of 2 to 5 that can hold the state, so that older versions can read it
 ///      4     8  the time of the last command, 100 ns since 1970-01-01
 ///     12     4  length of the address book, a
 ///     16     8  length of the session table, s
@@ -21,11 +21,13 @@ namespace Graft;
 ///      …     g  the group registry
 ///      …        the skipped entries; from version 3
 ///      …        the execution chain: two execution IDs, then the void entries; from version 4
+///      …     4  the active state machine version; from version 5
 /// </code>
 /// </remarks>
 internal sealed class SystemState
 {
-    private const uint Version = 4;
+    private const uint Version = 5;
+    private const uint VersionWithoutMachineVersion = 4;
     private const uint VersionWithoutExecutions = 3;
     private const uint VersionWithoutSkips = 2;
     private const int HeaderSize = 28;
@@ -42,6 +44,9 @@ internal sealed class SystemState
     internal SkippedEntrySet Skips { get; } = new();
 
     internal ExecutionChain Executions { get; } = new();
+
+    /// <summary>The active state machine version (<see cref="IVersionedStateMachine"/>).</summary>
+    internal int MachineVersion { get; set; }
 
     /// <summary>The timestamp of the last command. No later command gets an earlier one.</summary>
     internal long WallTicks { get; private set; }
@@ -85,7 +90,7 @@ internal sealed class SystemState
         Span<byte> version = stackalloc byte[sizeof(uint)];
         if (
             snapshot.Read(version, offset: 0) < version.Length
-            || BinaryPrimitives.ReadUInt32LittleEndian(version) != Version
+            || BinaryPrimitives.ReadUInt32LittleEndian(version) is < VersionWithoutMachineVersion or > Version
         )
         {
             return 0;
@@ -111,7 +116,7 @@ internal sealed class SystemState
     {
         LogClock clock = new LogClock(WallTicks).After(wallTicks);
         WallTicks = clock.Ticks;
-        return clock.At(index, wallTicks, seed);
+        return clock.At(index, wallTicks, seed) with { Version = MachineVersion };
     }
 
     internal byte[] Encode()
@@ -120,12 +125,14 @@ internal sealed class SystemState
         long sessions = Sessions.Size;
         int groups = Groups.Size;
         uint version =
-            !Executions.IsEmpty ? Version
+            MachineVersion > 0 && !Planted.VersionNotInSnapshot ? Version
+            : !Executions.IsEmpty ? VersionWithoutMachineVersion
             : Skips.Entries.Count > 0 ? VersionWithoutExecutions
             : VersionWithoutSkips;
         int skips = version > VersionWithoutSkips ? Skips.Size : 0;
-        int executions = version == Version ? ExecutionChain.IdsSize + Executions.Voids.Size : 0;
-        byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + skips + executions];
+        int executions = version > VersionWithoutExecutions ? ExecutionChain.IdsSize + Executions.Voids.Size : 0;
+        int machine = version == Version ? sizeof(int) : 0;
+        byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + skips + executions + machine];
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, version);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(4), WallTicks);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), addresses);
@@ -136,13 +143,18 @@ internal sealed class SystemState
         Groups.Write(bytes.AsSpan(HeaderSize + addresses + (int)sessions));
         if (skips > 0)
         {
-            Skips.Write(bytes.AsSpan(^(skips + executions)));
+            Skips.Write(bytes.AsSpan(^(skips + executions + machine)));
         }
 
         if (executions > 0)
         {
-            Executions.WriteIds(bytes.AsSpan(^executions));
-            Executions.Voids.Write(bytes.AsSpan(^Executions.Voids.Size));
+            Executions.WriteIds(bytes.AsSpan(^(executions + machine)));
+            Executions.Voids.Write(bytes.AsSpan(^(Executions.Voids.Size + machine)));
+        }
+
+        if (machine > 0)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^machine), MachineVersion);
         }
 
         return bytes;
@@ -213,7 +225,7 @@ internal sealed class SystemState
             Skips.Read(content);
         }
 
-        if (version == Version)
+        if (version > VersionWithoutExecutions)
         {
             Span<byte> ids = stackalloc byte[ExecutionChain.IdsSize];
             content.ReadExactly(ids);
@@ -223,6 +235,13 @@ internal sealed class SystemState
         else
         {
             Executions.Clear();
+        }
+
+        MachineVersion = 0;
+        if (version == Version)
+        {
+            content.ReadExactly(head[..sizeof(int)]);
+            MachineVersion = BinaryPrimitives.ReadInt32LittleEndian(head);
         }
 
         _ =

@@ -23,6 +23,12 @@ public readonly record struct AppliedAt(LogIndex Index, DateTimeOffset Time, ulo
     private readonly TimeSpan _ahead;
 
     /// <summary>
+    /// Gets the state machine version that is active at this command (<see cref="IVersionedStateMachine"/>), or 0 if
+    /// no version has been activated.
+    /// </summary>
+    public int Version { get; init; }
+
+    /// <summary>
     /// Like <see cref="Time"/>, but moves backwards to recover if a leader's clock was once ahead. Such a step is
     /// always more than ten seconds.
     /// </summary>

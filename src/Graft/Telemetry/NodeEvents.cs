@@ -159,6 +159,15 @@ internal sealed partial class NodeEvents : Actor
         }
     }
 
+    internal void TookOver(GroupId group, NodeId leader, int priority) =>
+        Write(logger => Log.TookOver(logger, _node, priority, group, leader));
+
+    internal void VersionActivated(GroupId group, int version) =>
+        Write(logger => Log.VersionActivated(logger, _node, version, group));
+
+    internal void VersionWaiting(GroupId group, int version, string reason) =>
+        Write(logger => Log.VersionWaiting(logger, _node, version, group, reason));
+
     internal void LinkUp(NodeId peer) => Write(logger => Log.LinkUp(logger, _node, peer));
 
     internal void LinkDown(NodeId peer, string reason) => Write(logger => Log.LinkDown(logger, _node, peer, reason));
@@ -493,6 +502,29 @@ internal sealed partial class NodeEvents : Actor
 
         [LoggerMessage(1220, LogLevel.Warning, "{Node}, {Group}: {What}{Since}")]
         internal static partial void Noted(ILogger logger, NodeId node, GroupId group, string what, string since);
+
+        [LoggerMessage(
+            1230,
+            LogLevel.Information,
+            "{Node} has leader priority {Priority}, and took over the leadership of {Group} from {Leader}."
+        )]
+        internal static partial void TookOver(ILogger logger, NodeId node, int priority, GroupId group, NodeId leader);
+
+        [LoggerMessage(1231, LogLevel.Information, "{Node} activated state machine version {Version} in {Group}.")]
+        internal static partial void VersionActivated(ILogger logger, NodeId node, int version, GroupId group);
+
+        [LoggerMessage(
+            1232,
+            LogLevel.Information,
+            "{Node} can't activate state machine version {Version} in {Group} yet: {Reason}."
+        )]
+        internal static partial void VersionWaiting(
+            ILogger logger,
+            NodeId node,
+            int version,
+            GroupId group,
+            string reason
+        );
 
         [LoggerMessage(1301, LogLevel.Information, "{Node} is connected to {Peer}.")]
         internal static partial void LinkUp(ILogger logger, NodeId node, NodeId peer);

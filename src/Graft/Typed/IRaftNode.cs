@@ -22,6 +22,9 @@ public interface IRaftNode<TMachine, TCommand, TResult>
     /// <inheritdoc cref="GraftGroup.Leadership" path="/remarks"/>
     CancellationToken Leadership { get; }
 
+    /// <inheritdoc cref="GraftGroup.ActiveVersion"/>
+    int ActiveVersion => 0;
+
     /// <summary>Replicates a command and returns the state machine's result.</summary>
     /// <param name="command">The command, which is serialized before the method returns.</param>
     /// <param name="cancellation">Cancels the wait, but not the command, whose outcome is then unknown.</param>

@@ -48,6 +48,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
         ArgumentNullException.ThrowIfNull(commands);
         ArgumentNullException.ThrowIfNull(results);
         _machine = machine;
+        ActiveVersion = MachineVersion.Of(machine);
         _codec = new JsonCodec<TCommand, TResult>(commands, results);
     }
 
@@ -61,6 +62,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
         ArgumentNullException.ThrowIfNull(commands);
         ArgumentNullException.ThrowIfNull(results);
         _machine = machine;
+        ActiveVersion = MachineVersion.Of(machine);
         _codec = new SerializerCodec<TCommand, TResult>(commands, results);
     }
 
@@ -68,6 +70,12 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     /// Gets or sets the leadership token. The node acts as the leader as long as the token is not canceled.
     /// </summary>
     public CancellationToken Leadership { get; set; }
+
+    /// <summary>
+    /// Gets or sets the version with which commands are applied (<see cref="AppliedAt.Version"/>). The default is the
+    /// state machine's <see cref="IVersionedStateMachine.SupportedVersion"/>.
+    /// </summary>
+    public int ActiveVersion { get; set; }
 
     /// <summary>Gets the clock for <see cref="AppliedAt.Time"/>. The default is the system clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -93,7 +101,7 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
             Invariant.Check(_codec.TryReadCommitted(bytes, out TCommand? read), bytes.Length, _index);
             DateTimeOffset now = Time.GetUtcNow();
             _last = now > _last ? now : _last;
-            var at = new AppliedAt(new LogIndex(++_index), _last, Seed: _index);
+            var at = new AppliedAt(new LogIndex(++_index), _last, Seed: _index) { Version = ActiveVersion };
             byte[] result = _codec.WriteResult(_machine.Apply(read, at));
             return new(new WriteResult<TResult>(at.Index, _codec.ReadResult(new WriteResult(at.Index, result))));
         }

@@ -8,7 +8,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
     IStateMachine<TCommand, TResult> machine,
     ITypedCodec<TCommand, TResult> codec,
     Action<string>? warn = null
-) : IStateMachine, IDigest, IMarkingGate
+) : IStateMachine, IDigest, IMarkingGate, IVersionedStateMachine
 {
     private const int LostNamesMax = 5;
 
@@ -25,6 +25,8 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
         RemoteQueryJson.Register(_queries, commands);
 
     internal IStateMachine<TCommand, TResult> Machine => machine;
+
+    public int SupportedVersion => MachineVersion.Of(machine);
 
     public override string ToString() => machine.ToString() ?? typeof(TCommand).Name;
 

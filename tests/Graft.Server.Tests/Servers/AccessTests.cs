@@ -162,6 +162,8 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.CheckSwitch, ".....a")]
     [InlineData(CallMethod.ProbeBackup, "nrwbta")]
     [InlineData(CallMethod.Backup, ".....a")]
+    [InlineData(CallMethod.Profile, ".....a")]
+    [InlineData(CallMethod.ClaimLeadership, ".....a")]
     [InlineData(CallMethod.Wait, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]

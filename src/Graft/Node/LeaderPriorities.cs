@@ -1,0 +1,92 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Implements <see cref="NodeOptions.LeaderPriority"/> for all groups of a node. Thread-safe.</summary>
+/// <remarks>
+/// The preferred node asks for leadership, and the leader only responds. A node without a priority therefore does no
+/// periodic work, and a node that is down or partitioned can't interrupt the leader.
+/// </remarks>
+internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, NodeOptions options)
+{
+    private const int ConcurrentGroupsMax = 32;
+    private const int ChecksPerDelay = 4;
+
+    private static readonly TimeSpan IntervalMax = TimeSpan.FromSeconds(1);
+
+    // Replaced as a whole, so that other threads can read it without a lock.
+    private volatile SortedDictionary<GroupId, LeadershipClaim> _claims = [];
+    private volatile Func<bool> _hasFailed = static () => false;
+    private volatile bool _isDraining;
+
+    /// <inheritdoc cref="GraftNode.DeclineLeadershipWhile"/>
+    internal void DeclineWhile(Func<bool> hasFailed) => _hasFailed = hasFailed;
+
+    /// <summary>Whether a node may take over from a leader. Equal priorities never displace each other.</summary>
+    internal static bool Outranks(int claimant, int leader) =>
+        claimant > leader || (Planted.EqualPriorityTakesOver && claimant == leader);
+
+    /// <inheritdoc cref="GraftNode.BeginDraining"/>
+    internal void BeginDraining() => _isDraining = true;
+
+    /// <summary>Checks the groups periodically until the node stops.</summary>
+    internal async Task RunAsync(CancellationToken stopping)
+    {
+        TimeSpan interval = options.LeaderPriorityDelay / ChecksPerDelay;
+        while (options.LeaderPriority > 0)
+        {
+            SortedDictionary<GroupId, LeadershipClaim> claims = [];
+            foreach (GroupActor group in runtime.AllGroups().Where(group => group.Id != options.DependentGroup))
+            {
+                claims[group.Id] = _claims.GetValueOrDefault(group.Id)
+                    ?? new LeadershipClaim(group, runtime, endpoint, options, WhyNotLead);
+            }
+
+            _claims = claims;
+            foreach (LeadershipClaim[] batch in claims.Values.Chunk(ConcurrentGroupsMax))
+            {
+                stopping.ThrowIfCancellationRequested();
+                await ContextTasks.WhenAllAsync(batch.Select(claim => claim.CheckAsync(stopping)));
+            }
+
+            await Task.Delay(interval < IntervalMax ? interval : IntervalMax, runtime.Clock.Time, stopping);
+        }
+    }
+
+    /// <summary>Returns this node's response to <see cref="CallMethod.Profile"/>.</summary>
+    internal MemberProfile ProfileOf(GroupActor group)
+    {
+        RequestedTransfer? transfer = group.LastRequestedTransfer;
+        TimeSpan pause = transfer is null ? default : options.LeaderPriorityPause - (runtime.Clock.Now - transfer.At);
+        return new MemberProfile(
+            options.LeaderPriority,
+            group.SupportedVersion,
+            _claims.GetValueOrDefault(group.Id) is { IsContender: true },
+            transfer?.Target ?? default,
+            pause > TimeSpan.Zero ? pause : TimeSpan.Zero
+        );
+    }
+
+    /// <summary>Handles <see cref="CallMethod.ClaimLeadership"/>.</summary>
+    /// <returns>Null if a transfer was attempted; otherwise the reason for the refusal.</returns>
+    internal async Task<string?> YieldAsync(GroupActor group, NodeId claimant, Term term, int priority) =>
+        !Outranks(priority, options.LeaderPriority) ? "the leader's priority is not lower"
+        : group.Id == options.DependentGroup ? "the leader moves this group only together with the default group"
+        : await group.YieldLeadershipAsync(claimant, term);
+
+    /// <summary>Adds the priority, and its effect on the default group, to a health report.</summary>
+    internal NodeVitals Describe(NodeVitals vitals) =>
+        options.LeaderPriority == 0
+            ? vitals
+            : vitals with
+            {
+                LeaderPriority = options.LeaderPriority,
+                LeaderPriorityObstacle = _claims.GetValueOrDefault(GroupRegistry.First)?.Obstacle ?? "",
+            };
+
+    private string? WhyNotLead() =>
+        _isDraining ? "it is shutting down"
+        : _hasFailed() ? "its application has failed recently"
+        : null;
+}
