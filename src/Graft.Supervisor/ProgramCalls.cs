@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Graft.Supervisor;
 
 /// <summary>
@@ -18,6 +20,9 @@ internal sealed class ProgramCalls
     private readonly OrdinaryFiles _files;
     private readonly PathCalls _paths;
     private readonly ProcessCalls _processes;
+
+    // The thread and the database of the last call, if that call was an fsync of a WAL or journal.
+    private (int Thread, int Database) _sidecarFlush;
 
     internal ProgramCalls(
         CallListener listener,
@@ -48,6 +53,8 @@ internal sealed class ProgramCalls
             return;
         }
 
+        (int Thread, int Database) sidecarFlush = _sidecarFlush;
+        _sidecarFlush = default;
         int first = unchecked((int)call.Argument0);
         int third = unchecked((int)call.Argument2);
         switch ((SystemCall)call.Number)
@@ -58,6 +65,13 @@ internal sealed class ProgramCalls
             or SystemCall.WriteVectorAt
             or SystemCall.WriteVectorAt2:
                 Write(call, first);
+                break;
+            case SystemCall.Flush
+            or SystemCall.FlushData
+                when sidecarFlush.Thread == call.Process && IsDirectoryOf(call, sidecarFlush.Database):
+                // SQLite fsyncs the directory right after a new sidecar (unixSync in os_unix.c). That sidecar needn't
+                // survive a power loss either, and the fsync would add a disk flush to the commit.
+                _listener.Finish(call.Id, 0);
                 break;
             case SystemCall.Flush or SystemCall.FlushData:
                 Flush(call, first);
@@ -196,6 +210,7 @@ internal sealed class ProgramCalls
 
             if (isFound)
             {
+                _sidecarFlush = role is FileRole.Wal or FileRole.Journal ? (call.Process, database) : default;
                 _databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Flush, role));
                 return;
             }
@@ -203,6 +218,14 @@ internal sealed class ProgramCalls
 
         _listener.Continue(call.Id);
     }
+
+    private bool IsDirectoryOf(in Notification call, int database) =>
+        ProcessFolder.TryExamine(call.Process, unchecked((int)call.Argument0), out FileStatus file)
+        && file.Kind == FileKind.Directory
+        && file.Identity
+            == DatabasePath
+                .Examine(Encoding.UTF8.GetBytes(Path.GetDirectoryName(_databases.PathOf(database))!))
+                .Identity;
 
     private void Truncate(in Notification call, int descriptor)
     {

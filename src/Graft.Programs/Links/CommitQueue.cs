@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Graft.DatabasePages;
+using Graft.Pages;
 using Graft.Storage;
 using Graft.Supervisor;
 
@@ -75,7 +76,13 @@ internal sealed class CommitQueue(
                     isOver = true;
                 }
                 catch (Exception failure)
-                    when (failure is IOException or DiskException or InvalidDataException or InvalidOperationException)
+                    when (failure
+                            is IOException
+                                or DiskException
+                                or PageStoreException
+                                or InvalidDataException
+                                or InvalidOperationException
+                    )
                 {
                     isOver = true;
                     control.Fail($"Could not read this node's replica of {name}: {failure.Message}");

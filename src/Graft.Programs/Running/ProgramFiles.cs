@@ -145,7 +145,12 @@ internal sealed class ProgramFiles : IDisposable
         List<string> rebuilt = [];
         foreach (ProgramDatabase database in databases.Concat(discovered))
         {
-            if (replicated.Contains(database.Name, StringComparer.Ordinal))
+            if (DatabasePlaceholder.IsAt(source.Tree, database.Name))
+            {
+                // A restore may have gone back to before the database was created.
+                TryDeleteReplicated(database.Name, cancellation);
+            }
+            else if (replicated.Contains(database.Name, StringComparer.Ordinal))
             {
                 Replace(database, source, cancellation);
                 rebuilt.Add(database.RealPath);

@@ -281,6 +281,7 @@ internal sealed class ProgramRunner(
             return null;
         }
 
+        await DatabasePlaceholder.CommitMissingAsync(run, source.Tree, databases);
         PageStateMachine? replica = null;
         await pages.VisitAsync(machine => replica = (PageStateMachine)machine, cancellation: leading);
         return new RunDatabases(

@@ -58,12 +58,14 @@ public sealed class DatabaseFileTests : IAsyncDisposable
     {
         Begin(machines: 3);
         await RunWithoutGraftAsync(0, "a.db", "create table t(n)");
-        await RestartAllAsync("a.db");
+
+        // The application never creates the second database, which must not block the failover.
+        await RestartAllAsync("a.db", "unused.db");
         await ExecuteAsync("a.db", "insert into t values(randomblob(90000)); delete from t; vacuum");
         await _machines[0].DisposeAsync();
         await ExecuteAsync("a.db", "insert into t values(1)");
 
-        await RestartAsync(0, "a.db");
+        await RestartAsync(0, "a.db", "unused.db");
         while (!_machines[0].Said.Contains("The program is started", StringComparison.Ordinal))
         {
             await TypeAsync("leader", _nodes[0]);

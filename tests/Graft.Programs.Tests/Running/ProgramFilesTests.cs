@@ -353,6 +353,19 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.False(File.Exists(path));
     }
 
+    [Fact]
+    public async Task A_missing_database_gets_a_placeholder_in_the_cluster_but_no_file()
+    {
+        var log = new PageLog(new DirectLog(_machine), TimeProvider.System);
+        PageRun run = await log.BeginRunAsync(TestContext.Current.CancellationToken);
+
+        await DatabasePlaceholder.CommitMissingAsync(run, _machine.Tree, [Shop]);
+
+        Assert.Equal([TreePath.Of(Shop.Name)], _machine.Tree.ListDatabases());
+        Assert.Empty(Make(Open()));
+        Assert.False(File.Exists(FilePath));
+    }
+
     private static void WriteBytes(string path, byte[] bytes) => File.WriteAllBytes(path, bytes);
 
     private static void Write(string path, string text) => File.WriteAllText(path, text);

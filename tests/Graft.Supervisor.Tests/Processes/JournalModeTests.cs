@@ -40,6 +40,7 @@ public sealed class JournalModeTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("pragma journal_mode=delete")]
     [InlineData(Exclusive + "pragma journal_mode=truncate")]
     [InlineData(Exclusive + "pragma journal_mode=wal")]
@@ -53,6 +54,7 @@ public sealed class JournalModeTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("pragma journal_mode=delete")]
     [InlineData("pragma journal_mode=persist")]
     public void Writers_that_are_killed_at_any_moment_lose_no_confirmed_commit(string mode)
@@ -66,7 +68,7 @@ public sealed class JournalModeTests : IDisposable
             python3 -c "import sqlite3; sqlite3.connect('app.db').executescript('insert into c values(1)')"
             """,
             mode,
-            $"{TestTier.Size(quick: 30, all: 300)}"
+            $"{TestTier.Size(quick: 30, all: 100, soak: 3000)}"
         );
 
         Assert.Equal(0, node.WaitForExit());

@@ -1,6 +1,7 @@
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests how files become databases, stop being databases, and are protected from outside changes.</summary>
+[Trait("Tier", "All")]
 public sealed class OwnershipTests : IDisposable
 {
     // Runs the SQL of the second argument on the database that the first one names.
@@ -142,7 +143,6 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void The_background_audit_finds_a_change_that_keeps_the_size_and_time()
     {
         using NodeDouble node = StartWithOldCopy("delete");
@@ -163,7 +163,6 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void The_main_file_of_an_idle_open_database_becomes_complete()
     {
         using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
