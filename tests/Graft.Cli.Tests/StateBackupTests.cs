@@ -34,6 +34,8 @@ public sealed class StateBackupTests : IDisposable
 
         TestTerminal online = await new TestTerminal().ExpectAsync(2, "restore", BackupFile, "--yes");
         await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("old"));
+        TestTerminal unusable = await new TestTerminal().ExpectAsync(1, "restore", BackupFile, "--to", $"{secret}/x");
+        Assert.DoesNotContain("delete", unusable.Talk, StringComparison.Ordinal);
         await new TestTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--dry-run");
         Assert.False(Directory.Exists(PathOf("new")));
         TestTerminal json = await new TestTerminal().ExpectAsync(

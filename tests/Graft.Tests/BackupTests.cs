@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Graft.Consensus;
 using Graft.Network;
@@ -137,40 +138,127 @@ public sealed class BackupTests
         });
 
     [Fact]
+    public void An_intact_backup_with_a_newer_system_state_fails_verification() =>
+        MemoryCluster.Play(async world =>
+        {
+            byte[] backup = await BackUpAsync(await world.StartAsync("a"));
+            backup[BackupFormat.HeaderBytes + BackupFormat.GroupHeaderBytes] = 99;
+            SHA256.HashData(backup.AsSpan(..^SHA256.HashSizeInBytes), backup.AsSpan(^SHA256.HashSizeInBytes));
+
+            InvalidDataException newer = Assert.Throws<InvalidDataException>(() => Verify(backup));
+
+            Assert.Contains("The backup is intact", newer.Message, StringComparison.Ordinal);
+            Assert.Contains("format version 99", newer.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void A_restore_that_is_interrupted_while_a_node_waits_for_its_peers_never_starts() =>
+        MemoryCluster.Play(async world =>
+        {
+            byte[] backup = await BackUpAsync(await world.StartAsync("a"));
+            await world.StopAsync("a");
+            world.Configure = static (_, options) =>
+            {
+                options.Found = false;
+                options.Peers.Add(MemoryCluster.At("a"));
+                options.Peers.Add(MemoryCluster.At("b"));
+            };
+            Task<GraftNode> waiting = world.StartAsync("b");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            using var unreadable = new MemoryStream(backup[..^40]);
+            Assert.Throws<InvalidDataException>(() =>
+                BackupRestorer.Restore(unreadable, Verify(backup), world.Disks["b"], seed: 5, segmentBytes: 1 << 20)
+            );
+
+            await world.StartAsync("a");
+
+            IOException refused = await Assert.ThrowsAsync<IOException>(() => waiting);
+            Assert.Contains("was interrupted", refused.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void A_backup_is_recorded_only_after_the_destination_is_flushed() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode node = await world.StartAsync("a");
+            int recorded = 0;
+            node.Runtime.Callbacks.BackedUp += () => recorded++;
+            using var full = new FullStream();
+
+            await Assert.ThrowsAsync<IOException>(() => node.BackupAsync(full, false, CancellationToken.None));
+            Assert.Equal(0, recorded);
+            await BackUpAsync(node);
+            Assert.Equal(1, recorded);
+        });
+
+    [Theory]
+    [InlineData(false, ReplyStatus.Rejected)]
+    [InlineData(true, ReplyStatus.Done)]
+    public void A_custom_guard_permits_downloads_only_by_implementing_AdmitBackup(bool permits, ushort expected) =>
+        MemoryCluster.Play(async world =>
+        {
+            var options = new NodeOptions
+            {
+                Listen = MemoryCluster.At("a"),
+                Found = true,
+                ForceNew = true,
+                SegmentBytes = 1 << 20,
+                CommandBytesMax = 1 << 10,
+            };
+            var seams = new NodeSeams
+            {
+                Disk = new MemoryDisk(),
+                Time = world.World.Time,
+                Seed = 1,
+                Network = world.Network.At("a"),
+                Context = world.World,
+                Guard = permits ? new BackupGuard() : new QueryGuard(),
+            };
+            world.Nodes["a"] = await GraftNode.StartAsync(
+                options,
+                seams,
+                static _ => new TestMachine(),
+                CancellationToken.None
+            );
+
+            Assert.Equal(expected, await StartDownloadAsync(world));
+        });
+
+    [Fact]
     public void Abandoned_downloads_are_limited_and_expire() =>
         MemoryCluster.Play(async world =>
         {
             await world.StartAsync("a");
             for (int i = 0; i < BackupService.DownloadsMax; i++)
             {
-                Assert.Equal(ReplyStatus.Done, await StartDownloadAsync());
+                Assert.Equal(ReplyStatus.Done, await StartDownloadAsync(world));
             }
 
-            Assert.Equal(ReplyStatus.Rejected, await StartDownloadAsync());
+            Assert.Equal(ReplyStatus.Rejected, await StartDownloadAsync(world));
             await world.World.DelayAsync(TimeSpan.FromSeconds(61));
-            Assert.Equal(ReplyStatus.Done, await StartDownloadAsync());
-
-            async Task<ushort> StartDownloadAsync()
-            {
-                await using CallConnection connection = await CallConnection.OpenAsync(
-                    new CallConnectionOptions(),
-                    world.Network.At("client"),
-                    MemoryCluster.At("a"),
-                    world.World.Time,
-                    CancellationToken.None
-                );
-                byte[] start = BackupService.EncodeStart(allowStale: false, readTimeout: default);
-                return (
-                    await connection.CallAsync(
-                        CallMethod.Backup,
-                        GraftNode.DefaultGroup,
-                        start,
-                        TimeSpan.FromSeconds(5),
-                        CancellationToken.None
-                    )
-                ).Status;
-            }
+            Assert.Equal(ReplyStatus.Done, await StartDownloadAsync(world));
         });
+
+    private static async Task<ushort> StartDownloadAsync(MemoryCluster world)
+    {
+        await using CallConnection connection = await CallConnection.OpenAsync(
+            new CallConnectionOptions(),
+            world.Network.At("client"),
+            MemoryCluster.At("a"),
+            world.World.Time,
+            CancellationToken.None
+        );
+        byte[] start = BackupService.EncodeStart(allowStale: false, readTimeout: default);
+        return (
+            await connection.CallAsync(
+                CallMethod.Backup,
+                GraftNode.DefaultGroup,
+                start,
+                TimeSpan.FromSeconds(5),
+                CancellationToken.None
+            )
+        ).Status;
+    }
 
     private static async Task<byte[]> BackUpAsync(GraftNode node, bool allowStale = false)
     {
@@ -190,5 +278,39 @@ public sealed class BackupTests
     {
         using var stream = new MemoryStream(backup);
         return BackupRestorer.Restore(stream, Verify(backup), disk, seed: 99, segmentBytes: 1 << 20);
+    }
+
+    private sealed class FullStream : MemoryStream
+    {
+        public override Task FlushAsync(CancellationToken cancellationToken) =>
+            throw new IOException("No space left on device.");
+    }
+
+    // Has only the members of release 0.2.0, and hides the state from all clients.
+    private class QueryGuard : INodeGuard
+    {
+        public Credential? Credential => null;
+
+        public bool Asks(Login login) => false;
+
+        public Verifier? Find(Login login, string remote) => null;
+
+        public void Tell(Login login, string remote, bool isProved) { }
+
+        public HelloRefusal? Judge(Hello hello) => null;
+
+        public void Admit(Hello caller, ushort method) { }
+
+        public ReadOnlyMemory<byte> AdmitWrite(Hello caller, WriteForm form, ReadOnlyMemory<byte> command) => command;
+
+        public ReadOnlyMemory<byte> AdmitQuery(Hello caller, ReadOnlyMemory<byte> query) =>
+            throw new RejectedException(RejectReason.Unauthorized, "Queries are not permitted.");
+
+        public ReadOnlyMemory<byte> Release(Hello caller, ReadOnlyMemory<byte> answer) => answer;
+    }
+
+    private sealed class BackupGuard : QueryGuard, INodeGuard
+    {
+        public void AdmitBackup(Hello caller) { }
     }
 }

@@ -123,6 +123,49 @@ public sealed partial class PeersTests
         });
 
     [Fact]
+    public void A_name_that_resolves_to_loopback_is_advertised_as_the_name() =>
+        MemoryCluster.Play(async world =>
+        {
+            NodeOptions options = Bind(("Peers", "app1:4001"), ("BootstrapExpect", "3"));
+            var peers = new PeerDiscovery(options, new Pod(world, "127.0.1.1", ["127.0.1.1"]));
+
+            Assert.Equal(MemoryCluster.At("app1"), await peers.FindOwnAsync(CancellationToken.None));
+        });
+
+    [Fact]
+    public void A_client_cannot_make_a_peer_bootstrap() =>
+        MemoryCluster.Play(async world =>
+        {
+            UsePeers(world, "a", "b");
+            world.Configure += static (name, options) =>
+                options.JoinAs = name == "a" ? MemberKind.Learner : MemberKind.Voter;
+            Task<GraftNode> learner = world.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await using (
+                CallConnection connection = await CallConnection.OpenAsync(
+                    new CallConnectionOptions { Expected = WaitingCall.Expected },
+                    world.Network.At("client"),
+                    MemoryCluster.At("a"),
+                    world.World.Time,
+                    CancellationToken.None
+                )
+            )
+            {
+                await connection.CallAsync(
+                    CallMethod.Wait,
+                    GraftNode.DefaultGroup,
+                    new WaitingCall(ShallFound: true, []).Encode(),
+                    TimeSpan.FromSeconds(5),
+                    CancellationToken.None
+                );
+            }
+
+            GraftNode voter = await world.StartAsync("b");
+
+            Assert.Equal((NodeOrigin.Joined, NodeOrigin.Founded), ((await learner).Origin, voter.Origin));
+        });
+
+    [Fact]
     public void The_statefulset_example_forms_one_cluster() =>
         MemoryCluster.Play(async world =>
         {

@@ -66,7 +66,8 @@ internal static class StateBackup
             byte[] hash;
             await using (FileStream file = File.OpenRead(partial))
             {
-                backup = GraftBackup.Verify(file);
+                // Verify only the checksum, so that this command can back up the nodes of a newer release.
+                backup = BackupReader.Read(file, onGroup: null);
                 file.Position = 0;
                 hash = await SHA256.HashDataAsync(file, cancellation);
             }

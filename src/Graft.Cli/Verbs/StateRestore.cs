@@ -73,10 +73,15 @@ internal static class StateRestore
                         or StorageRefusedException
             )
         {
+            // Without the marker, the directory may contain a node's data that this user can't list.
+            string[] advice =
+                directory is not null && File.Exists(Path.Join(directory, BackupRestorer.Marker))
+                    ? ["delete the contents of the data directory before you retry"]
+                    : [];
             throw new FailureException(
                 new Failure(FailureCode.Error, $"can't restore '{path}'")
                 {
-                    Facts = [failed.Message.TrimEnd('.'), "delete the contents of the data directory before you retry"],
+                    Facts = [failed.Message.TrimEnd('.'), .. advice],
                 }
             );
         }
@@ -90,7 +95,7 @@ internal static class StateRestore
         }
         catch (InvalidDataException invalid)
         {
-            throw Refused($"'{path}' is not a valid backup", invalid.Message.TrimEnd('.'));
+            throw Refused($"can't restore '{path}'", invalid.Message.TrimEnd('.'));
         }
     }
 

@@ -180,6 +180,8 @@ internal sealed class NodeAuthenticator(
         }
     }
 
+    public void AdmitBackup(Hello caller) => Demand(RequireCaller(caller), RequiredPermission.Administrator);
+
     public ReadOnlyMemory<byte> AdmitWrite(Hello caller, WriteForm form, ReadOnlyMemory<byte> command)
     {
         // Allow SkipEntry without credentials. A node that halts while rebuilding never catches up, and a cluster

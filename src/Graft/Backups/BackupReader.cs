@@ -7,6 +7,26 @@ namespace Graft;
 /// <summary>Reads a backup from start to end, and verifies its structure and checksum.</summary>
 internal static class BackupReader
 {
+    /// <summary>Verifies a backup, and that this version can restore the system state of every group.</summary>
+    /// <exception cref="InvalidDataException">The stream is not an intact backup in a known format.</exception>
+    internal static BackupInfo VerifyRestorable(Stream backup)
+    {
+        string? error = null;
+        BackupInfo info = Read(backup, (group, _, content) =>
+        {
+            try
+            {
+                new SystemState().Restore(content);
+            }
+            catch (Exception invalid) when (invalid is InvalidDataException or EndOfStreamException)
+            {
+                // Only the checksum at the end distinguishes a newer format from corruption.
+                error ??= $"The backup is intact, but this version of Graft can't restore {group}. {invalid.Message}";
+            }
+        });
+        return error is null ? info : throw new InvalidDataException(error);
+    }
+
     /// <param name="backup">The backup.</param>
     /// <param name="onGroup">
     /// Receives each group's last entry and snapshot content, before the checksum is verified. May be null.
@@ -48,6 +68,12 @@ internal static class BackupReader
             if (length <= 0 || !groups.TryAdd(group, last.Index))
             {
                 throw Corrupt("a group's header is invalid");
+            }
+
+            // A corrupt length must not become the size of an allocation.
+            if (backup.CanSeek && length > backup.Length - backup.Position)
+            {
+                throw Truncated();
             }
 
             using var content = new Content(backup, hash, length);

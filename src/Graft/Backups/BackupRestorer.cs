@@ -10,8 +10,11 @@ namespace Graft;
 /// </remarks>
 internal static class BackupRestorer
 {
-    // Exists while the directory is incomplete. A node would otherwise find no groups, and bootstrap an empty cluster.
-    private const string Marker = "restore-incomplete";
+    /// <summary>
+    /// The file that exists while the directory is incomplete. A node would otherwise find no groups, and bootstrap an
+    /// empty cluster.
+    /// </summary>
+    internal const string Marker = "restore-incomplete";
 
     /// <exception cref="IOException">A restore into the directory did not complete.</exception>
     internal static void ThrowIfInterrupted(IDisk disk)

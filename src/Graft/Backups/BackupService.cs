@@ -46,7 +46,16 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
         try
         {
             using CancellationTokenRegistration abandoned = cancellation.Register(download.Cancel);
-            return chunk = await download.Chunks.MoveNextAsync() ? download.Chunks.Current.ToArray() : [];
+            if (await download.Chunks.MoveNextAsync())
+            {
+                chunk = download.Chunks.Current.ToArray();
+            }
+            else
+            {
+                runtime.Callbacks.BackedUp?.Invoke();
+            }
+
+            return chunk;
         }
         catch (Exception failure)
             when (failure is not (RejectedException or ReadFailedException or InvariantViolationException)

@@ -55,7 +55,6 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
         yield return hash.GetHashAndReset();
         DateTimeOffset createdAt = DateTimeOffset.UnixEpoch.AddTicks(created);
         Info = new BackupInfo(runtime.Identity.Cluster, createdAt, indexes, bytes + SHA256.HashSizeInBytes);
-        runtime.Callbacks.BackedUp?.Invoke();
 
         ReadOnlyMemory<byte> Hashed(ReadOnlyMemory<byte> chunk)
         {

@@ -11,7 +11,8 @@ namespace Graft;
 /// </summary>
 public static class GraftBackup
 {
-    /// <summary>Reads a backup to its end, and verifies the checksum.</summary>
+    /// <summary>Reads a backup to its end, and verifies the checksum and that this version knows the format.</summary>
+    /// <remarks>Only starting a node shows whether the application can load the state machines' snapshots.</remarks>
     /// <param name="backup">The backup. The stream is not closed.</param>
     /// <returns>A description of the backup.</returns>
     /// <exception cref="InvalidDataException">
@@ -20,7 +21,7 @@ public static class GraftBackup
     public static BackupInfo Verify(Stream backup)
     {
         ArgumentNullException.ThrowIfNull(backup);
-        return BackupReader.Read(backup, onGroup: null);
+        return BackupReader.VerifyRestorable(backup);
     }
 
     /// <summary>

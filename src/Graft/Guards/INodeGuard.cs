@@ -28,10 +28,9 @@ public interface INodeGuard : ILogins
     /// <returns>Null to accept the connection; otherwise the reason for the rejection.</returns>
     HelloRefusal? Judge(Hello hello);
 
-    /// <summary>Authorizes a client call that is neither a query nor a write.</summary>
+    /// <summary>Authorizes a client call that neither reads nor writes the state machine.</summary>
     /// <remarks>
-    /// These calls include membership changes and backups of the whole state. Permit methods that you don't know only
-    /// to administrators.
+    /// These calls include membership changes. Permit methods that you don't know only to administrators.
     /// </remarks>
     /// <param name="caller">The client's handshake.</param>
     /// <param name="method">One of the <see cref="CallMethod"/> values.</param>
@@ -39,6 +38,19 @@ public interface INodeGuard : ILogins
     /// The call is not permitted. The message names the missing permission.
     /// </exception>
     void Admit(Hello caller, ushort method);
+
+    /// <summary>
+    /// Authorizes the download of a backup, for example by <c>graft backup</c>. Called for each chunk. The default
+    /// implementation rejects every caller, because a backup reveals the whole state, regardless of
+    /// <see cref="AdmitQuery"/>.
+    /// </summary>
+    /// <param name="caller">The caller's handshake.</param>
+    /// <exception cref="RejectedException">The download is not permitted.</exception>
+    void AdmitBackup(Hello caller) =>
+        throw new RejectedException(
+            RejectReason.Unauthorized,
+            "The application does not permit downloading backups. To permit it, implement INodeGuard.AdmitBackup."
+        );
 
     /// <summary>Authorizes a client's write.</summary>
     /// <param name="caller">The client's handshake.</param>

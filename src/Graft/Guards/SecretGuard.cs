@@ -68,6 +68,8 @@ internal sealed class SecretGuard : INodeGuard
 
     public void Admit(Hello caller, ushort method) { }
 
+    public void AdmitBackup(Hello caller) { }
+
     public ReadOnlyMemory<byte> AdmitWrite(Hello caller, WriteForm form, ReadOnlyMemory<byte> command) => command;
 
     public ReadOnlyMemory<byte> AdmitQuery(Hello caller, ReadOnlyMemory<byte> query) => query;

@@ -62,7 +62,12 @@ internal sealed class CallService(
 
         try
         {
-            if (GuardOf(request) is { } activeGuard && request.Method is not (CallMethod.Write or CallMethod.Read))
+            if (request.Method == CallMethod.Backup)
+            {
+                // No node sends or forwards this request, so a caller's node ID is no reason to skip the check.
+                guard?.AdmitBackup(request.Caller);
+            }
+            else if (GuardOf(request) is { } activeGuard && request.Method is not (CallMethod.Write or CallMethod.Read))
             {
                 activeGuard.Admit(request.Caller, request.Method);
             }

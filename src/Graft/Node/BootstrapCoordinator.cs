@@ -397,7 +397,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
 
         lock (_gate)
         {
-            if (call.ShallFound)
+            // Peers need no request to bootstrap. A request must not override the reason why a peer doesn't compete.
+            if (call.ShallFound && Peers is null)
             {
                 // The list may include this node under any address. The node then responds to its own probe like any
                 // other.

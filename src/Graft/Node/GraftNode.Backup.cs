@@ -42,6 +42,7 @@ public sealed partial class GraftNode
         }
 
         await destination.FlushAsync(cancellation);
+        _runtime.Callbacks.BackedUp?.Invoke();
         return backup.Info!;
     }
 }

@@ -143,12 +143,12 @@ public sealed partial class GraftNode
         CancellationToken cancellation
     )
     {
-        BackupRestorer.ThrowIfInterrupted(seams.Disk);
         if (options.Peers.Count == 0)
         {
             return await StartCoreAsync(options, seams, machines, cancellation);
         }
 
+        BackupRestorer.ThrowIfInterrupted(seams.Disk);
         var bootstrap = new PeerBootstrap(options, seams);
         GraftNode node;
         try
@@ -180,6 +180,8 @@ public sealed partial class GraftNode
         CancellationToken cancellation
     )
     {
+        // A restore may also have started during the wait for the peers, when the directory is empty and unlocked.
+        BackupRestorer.ThrowIfInterrupted(seams.Disk);
         var random = new SeededRandom(seams.Seed);
         bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
         NodeIdentity? newIdentity = isNewNode

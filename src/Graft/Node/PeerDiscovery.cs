@@ -60,7 +60,8 @@ internal sealed class PeerDiscovery(NodeOptions options, INetwork network)
                 {
                     if (await IsOwnAsync(address, cancellation))
                     {
-                        own.Add(address);
+                        // The hosts file may map the machine's own name to an address such as 127.0.1.1.
+                        own.Add(address.IsLoopback ? peer : address);
                         break;
                     }
                 }
