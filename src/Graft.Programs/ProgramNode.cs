@@ -37,6 +37,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private GraftGroup? _pages;
     private ProgramHost? _host;
     private ProgramMeter? _meter;
+    private ProgramDirectories? _directories;
     private TreeSwitch? _switch;
     private Task _switching = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
@@ -47,6 +48,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );
+        _files.Locate = name => ProgramRoot.FindLocalPath(options.Roots, name);
         _backup = new ProgramBackup(options);
         _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
     }
@@ -98,6 +100,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _locator?.Dispose();
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _machine.DisposeAsync();
+        _directories?.Dispose();
         _files.Dispose();
         _stop.Dispose();
     }
@@ -145,6 +148,20 @@ internal sealed class ProgramNode : IAsyncDisposable
         // The application must stop before the page group moves, so priorities move only the default group.
         server.ConfigureNode += static node => node.DependentGroup = Pages;
         _server = await GraftServer.StartAsync(server, parts, cancellation);
+        if (_options.Roots.Count > 0)
+        {
+            _directories = new ProgramDirectories(
+                _options.Roots,
+                _options.Excludes,
+                _options.Home,
+                _machine.Tree,
+                _logger
+            )
+            {
+                DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
+            };
+        }
+
         _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()));
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {
@@ -196,8 +213,8 @@ internal sealed class ProgramNode : IAsyncDisposable
         _switching = _switch.RunAsync(_stop.Token);
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
-        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, machines, _logger);
-        var runner = new ProgramRunner(_options, pages, _files, _health, _output, _logger)
+        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger);
+        var runner = new ProgramRunner(_options, pages, _files, _directories, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),
         };
@@ -209,7 +226,16 @@ internal sealed class ProgramNode : IAsyncDisposable
         _host = host;
         var router = new ExecRouter(Server.Node.Id, pages, host, machines, _health);
         await using ExecEndpoint? commands = OpenExecEndpoint(router);
-        await host.RunAsync(_stop.Token);
+        Task hosting = host.RunAsync(_stop.Token);
+        Task mirroring = _directories?.MirrorAsync(CatchUpAsync, _stop.Token) ?? Task.CompletedTask;
+
+        // A failure of either one must be reported while the other is still running.
+        await await Task.WhenAny(hosting, mirroring);
+        await hosting;
+        await mirroring;
+
+        async ValueTask CatchUpAsync(CancellationToken cancellation) =>
+            await pages.WaitAsync(ReadConsistency.Linearizable, cancellation: cancellation);
     }
 
     // Failing to set up graft exec must not keep the application from running.
@@ -263,10 +289,21 @@ internal sealed class ProgramNode : IAsyncDisposable
         }
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
-        string[] notes = [_health.Note, aboutFiles, host.Runner.Findings.ToString(), MissingPages, _switch!.Warning];
+        DirectoryStatus? directories = _directories?.Describe();
+        string[] notes =
+        [
+            _health.Note,
+            aboutFiles,
+            directories?.Notes ?? "",
+            host.Runner.Findings.ToString(),
+            MissingPages,
+            _switch!.Warning,
+        ];
         return host.Placement.DescribeFiles(vitals) with
         {
-            ProgramUnreplicatedFiles = unreplicated,
+            ProgramUnreplicatedFiles = unreplicated + (directories?.SetAside ?? 0),
+            ProgramPendingBytes = directories?.PendingBytes,
+            ProgramFileProblem = directories?.Problem ?? "",
             ProgramNotes = string.Join('\n', notes.Where(static note => note.Length > 0)),
         };
     }

@@ -22,6 +22,34 @@ public sealed class RunTests
     }
 
     [Fact]
+    public void Databases_and_exclusions_inside_a_directory_are_named_by_their_path_in_it()
+    {
+        string[] paths = ["--files", "site/data/", "--database", "site/data/db/a.db", "--database", "site/b.db"];
+        string[] excludes = ["--exclude", "*.log", "--exclude", "./site/data/cache/", "--exclude", "/tmp-*/x"];
+
+        ProgramOptions program = Read(["127.0.0.1:1", .. paths, .. excludes, "--", "x"]).Unchanged!;
+
+        Assert.Equal("data", Assert.Single(program.Roots).Name);
+        Assert.Equal(["data/db/a.db", "b.db"], program.Databases.Select(static database => database.Name));
+        Assert.Equal(["*.log", "data/cache/", "/tmp-*/x"], program.Excludes);
+    }
+
+    [Theory]
+    [InlineData("is already part of", "--files", "a", "--files", "a/b")]
+    [InlineData("directory names must be unique", "--files", "a/data", "--files", "b/data")]
+    [InlineData("file names must be unique", "--files", "a/data", "--database", "data")]
+    [InlineData("is the node's data directory, or is inside it", "--files", "node/a", "--data", "node")]
+    [InlineData("the root directory can't be replicated", "--files", "/")]
+    [InlineData("the path is empty", "--files", "")]
+    [InlineData("is the whole replicated directory", "--files", "a/b", "--exclude", "a/b/")]
+    public void Unusable_directories_are_refused(string reason, params string[] options)
+    {
+        FailureException refusal = Assert.Throws<FailureException>(() => Read(["127.0.0.1:1", .. options, "--", "x"]));
+
+        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_address_before_the_separator_is_the_listen_address()
     {
         NodeStart start = Read("198.51.100.2:4001", "-c", Cluster, "--database", "shop.db", "--", "serve");

@@ -6,11 +6,11 @@ namespace Graft.Swarm;
 internal sealed class Arguments
 {
     internal const string Usage = """
-        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|input --seeds N [--from S] [--rot]
+        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|files|input --seeds N [--from S]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
-                       [--effects]
+                       [--rot] [--effects]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program] [--budget-seeds K] [--budget SECONDS]
+               ./swarm --kill-table [--layer core|log|node|sqlite|program|files] [--budget-seeds K] [--budget SECONDS]
                        [--only NAME,...]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
@@ -19,6 +19,7 @@ internal sealed class Arguments
                                node     complete nodes and their clients
                                sqlite   complete nodes with a SQLite database
                                program  complete nodes with applications that write their own SQLite file
+                               files    replicated directories on a model of the file system
                                input    generated SQL on three databases, compared with plain SQLite
           --seeds N          number of seeds to run
           --from S           the first seed (default: 1)
@@ -55,6 +56,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate complete nodes with unmodified applications.</summary>
     internal bool IsProgram { get; private set; }
+
+    /// <summary>Whether to simulate replicated directories.</summary>
+    internal bool IsFiles { get; private set; }
 
     /// <summary>Whether to run generated SQL inputs and compare the results with plain SQLite.</summary>
     internal bool IsInput { get; private set; }
@@ -118,11 +122,12 @@ internal sealed class Arguments
                     layer = value;
                     problem = value is not null
                         ? null
-                        : "--layer requires a value: core, log, node, sqlite, program or input.";
+                        : "--layer requires a value: core, log, node, sqlite, program, files or input.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
                     arguments.IsProgram = value == "program";
+                    arguments.IsFiles = value == "files";
                     arguments.IsInput = value == "input";
                     i++;
                     break;
@@ -212,9 +217,9 @@ internal sealed class Arguments
 
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program"
+            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files"
                 ? null
-                : $"With --kill-table, --layer must be core, log, node, sqlite or program, but was '{layer}'.";
+                : $"With --kill-table, --layer must be core, log, node, sqlite, program or files, but was '{layer}'.";
         }
 
         if ((IsShrinking || Faults is not null) && layer != "node")
@@ -225,9 +230,9 @@ internal sealed class Arguments
 
         return layer switch
         {
-            null => "--layer is required. Choose core, log, node, sqlite, program or input.",
-            not ("core" or "log" or "node" or "sqlite" or "program" or "input") =>
-                $"--layer must be core, log, node, sqlite, program or input, but was '{layer}'.",
+            null => "--layer is required. Choose core, log, node, sqlite, program, files or input.",
+            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "input") =>
+                $"--layer must be core, log, node, sqlite, program, files or input, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,

@@ -232,6 +232,7 @@ internal sealed partial class KillTable
             : _arguments.IsNode ? "node"
             : _arguments.IsSqlite ? "sqlite"
             : _arguments.IsProgram ? "program"
+            : _arguments.IsFiles ? "files"
             : "core";
         string[] effects = _arguments.ForcesEffects ? ["--effects"] : [];
         return [.. rot, .. effects, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
@@ -296,6 +297,7 @@ internal sealed partial class KillTable
             ]
         : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
+        : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs"]
         : ["src/Graft.Consensus/Planted.cs"];
 
     private static string Text(IFormattable value) => value.ToString(null, CultureInfo.InvariantCulture);

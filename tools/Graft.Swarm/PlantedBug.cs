@@ -1,6 +1,7 @@
 using System.Reflection;
 using Graft.Client;
 using Graft.Consensus;
+using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Pages;
 using Graft.Sqlite;
@@ -25,6 +26,7 @@ internal static class PlantedBug
         ReadList(typeof(GraftClient).Assembly),
         ReadList(typeof(PageHash).Assembly),
         ReadList(typeof(SqliteStateMachine).Assembly),
+        ReadList(typeof(DirectorySync).Assembly),
         ReadList(typeof(DatabaseGuard).Assembly),
     ];
 

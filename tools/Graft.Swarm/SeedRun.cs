@@ -25,6 +25,7 @@ internal sealed class SeedRun
         _arguments = arguments;
         _layer =
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
+            : arguments.IsFiles ? new FileLayer()
             : arguments.IsInput ? new InputLayer(arguments.ForcesEffects)
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
             : arguments.IsSqlite

@@ -18,9 +18,21 @@ internal static class RunVerb
             + "address as host:port"
     );
 
+    private static readonly Option<string[]> Files = new("--files")
+    {
+        Description = "A directory to replicate, including the SQLite databases in it; may be repeated",
+        HelpName = "dir",
+    };
+
+    private static readonly Option<string[]> Exclude = new("--exclude")
+    {
+        Description = "Don't replicate the files that match this gitignore pattern, such as *.log; may be repeated",
+        HelpName = "pattern",
+    };
+
     private static readonly Option<string[]> Database = new("--database")
     {
-        Description = "A SQLite database file that the application uses; may be repeated",
+        Description = "A SQLite database to replicate that isn't in a --files directory; may be repeated",
         HelpName = "file",
     };
 
@@ -88,12 +100,12 @@ internal static class RunVerb
         )
         {
             Arguments = { Words },
-            Options = { Database, Listen, TrustProxy, ListenProxy, ListenBytes, Archive },
+            Options = { Files, Exclude, Database, Listen, TrustProxy, ListenProxy, ListenBytes, Archive },
             Examples =
             [
                 "graft run --trial --database db.sqlite3 --listen :8000=8001 \\",
                 "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
-                "graft run --database db.sqlite3 --listen :8000=8001 \\",
+                "graft run --database db.sqlite3 --files media --listen :8000=8001 \\",
                 "    -c 10.0.0.1:4000,10.0.0.2:4000,10.0.0.3:4000 --secret-file secret \\",
                 "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
             ],
@@ -102,9 +114,10 @@ internal static class RunVerb
                 "Run the same command on each machine. The application runs on one machine at a",
                 "time, and each commit is on two disks before SQLite reports success. If that",
                 "machine fails, another one starts the application with all committed data.",
-                "Uploads and other files are not replicated. Use graft exec for any other command",
-                "that opens the database. --election-timeout defaults to 3s, so that a short",
-                "stall doesn't restart the application.",
+                "A commit also waits for the files that were written before it in a --files",
+                "directory. Use graft exec for any other command that opens a database.",
+                "--election-timeout defaults to 3s, so that a short stall doesn't restart the",
+                "application.",
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
@@ -161,11 +174,16 @@ internal static class RunVerb
         return (before, command);
     }
 
-    private static ProgramOptions ReadProgram(Invocation run, string[] command, NodeAddress[] machines, string home) =>
-        new()
+    private static ProgramOptions ReadProgram(Invocation run, string[] command, NodeAddress[] machines, string home)
+    {
+        ProgramRoot[] roots = RunPaths.ReadRoots(run.Typed.GetValue(Files) ?? [], home);
+        string[] excludes = RunPaths.ReadExcludes(run.Typed.GetValue(Exclude) ?? [], roots);
+        return new ProgramOptions
         {
             Command = command,
-            Databases = ReadDatabases(run.Typed.GetValue(Database) ?? []),
+            Roots = roots,
+            Excludes = excludes,
+            Databases = RunPaths.ReadDatabases(run.Typed.GetValue(Database) ?? [], roots, excludes),
             Doors =
             [
                 .. ReadListeners(run, Listen, ForwardMode.Http),
@@ -178,6 +196,7 @@ internal static class RunVerb
             Supervisor = [.. OwnProgram.CommandFor(SuperviseVerb.Name)],
             Home = home,
         };
+    }
 
     private static HealthCheck? ReadHealth(Invocation run)
     {
@@ -244,32 +263,6 @@ internal static class RunVerb
                 }
             );
         }
-    }
-
-    private static ProgramDatabase[] ReadDatabases(string[] paths)
-    {
-        ProgramDatabase[] databases =
-        [
-            .. paths.Select(static path => new ProgramDatabase(Path.GetFileName(path), path)),
-        ];
-        if (databases.Length == 0)
-        {
-            throw Failure.Usage(
-                "--database is required: specify the SQLite file that the application uses",
-                "graft run --database db.sqlite3 -- COMMAND ARGUMENTS"
-            );
-        }
-
-        // Databases are identified by file name, because machines may keep them in different directories.
-        string? duplicate = databases
-            .GroupBy(static each => each.Name, StringComparer.Ordinal)
-            .FirstOrDefault(static same => same.Count() > 1)
-            ?.Key;
-        return duplicate is null
-            ? databases
-            : throw Failure.Usage(
-                $"--database: file names must be unique, but more than one file is named '{duplicate}'"
-            );
     }
 
     private static TrustedProxies ReadProxies(Invocation run)

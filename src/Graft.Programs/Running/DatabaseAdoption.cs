@@ -1,7 +1,8 @@
 namespace Graft.Programs;
 
 /// <summary>
-/// Chooses which machine's file provides the initial contents of a database that the cluster doesn't have yet.
+/// Chooses which machine's file provides the initial contents of a database or directory that the cluster doesn't have
+/// yet.
 /// </summary>
 /// <remarks>
 /// SQLite files can't be merged, and an application that finds no database file creates an empty one. So the
@@ -12,23 +13,29 @@ internal static class DatabaseAdoption
     /// <summary>For a new cluster, chooses the first machine that has the file.</summary>
     /// <param name="database">The name of the database.</param>
     /// <param name="machines">The machines, in the order of <c>-c</c>.</param>
+    /// <param name="isDirectory">Whether the name is that of a replicated directory.</param>
     /// <returns>Null if no machine has the file.</returns>
     /// <exception cref="IOException">The application can't start yet. The message gives the reason.</exception>
-    internal static MachineFiles? ChooseAtFirstStart(string database, IReadOnlyList<MachineFiles> machines)
+    internal static MachineFiles? ChooseAtFirstStart(
+        string database,
+        IReadOnlyList<MachineFiles> machines,
+        bool isDirectory = false
+    )
     {
         foreach (MachineFiles machine in machines)
         {
             if (!machine.HasResponded)
             {
                 throw new IOException(
-                    $"Waiting for {machine.Address}, which may have the application's initial database {database} "
+                    $"Waiting for {machine.Address}, which may have the application's initial "
+                        + $"{Kind(isDirectory)} {database} "
                         + "and has not responded. Start graft run on that machine too."
                 );
             }
 
             if (!machine.IsOldVersion)
             {
-                RequireNamed(database, machine);
+                RequireNamed(database, machine, isDirectory);
             }
 
             if (machine.Has(database))
@@ -46,21 +53,28 @@ internal static class DatabaseAdoption
     /// <param name="database">The name of the database.</param>
     /// <param name="machines">The members that can run the application.</param>
     /// <param name="lastRun">The number of the cluster's last run.</param>
+    /// <param name="isDirectory">Whether the name is that of a replicated directory.</param>
     /// <returns>Null if no machine has the file.</returns>
     /// <exception cref="IOException">The application can't start yet. The message gives the reason.</exception>
-    internal static MachineFiles? ChooseLater(string database, IReadOnlyList<MachineFiles> machines, long lastRun)
+    internal static MachineFiles? ChooseLater(
+        string database,
+        IReadOnlyList<MachineFiles> machines,
+        long lastRun,
+        bool isDirectory = false
+    )
     {
         foreach (MachineFiles machine in machines.Where(static machine => machine.HasResponded))
         {
-            RequireNamed(database, machine);
+            RequireNamed(database, machine, isDirectory);
         }
 
         MachineFiles? newest = machines.Where(machine => machine.Has(database)).MaxBy(static each => each.LastRun);
         if (newest?.LastRun != lastRun && machines.FirstOrDefault(static each => !each.HasResponded) is { } silent)
         {
             throw new IOException(
-                $"Waiting for {silent.Address}, which may have the new database {database} and has not responded. "
-                    + $"Start graft run on that machine with --database for {database}. "
+                $"Waiting for {silent.Address}, which may have the new {Kind(isDirectory)} {database} and has "
+                    + "not responded. "
+                    + $"Start graft run on that machine with {Option(isDirectory)} for {database}. "
                     + "If the machine is permanently lost, remove it with graft member remove."
             );
         }
@@ -68,14 +82,19 @@ internal static class DatabaseAdoption
         return newest;
     }
 
-    private static void RequireNamed(string database, MachineFiles machine)
+    /// <summary>Returns the option of <c>graft run</c> that names a database or a directory.</summary>
+    internal static string Option(bool isDirectory) => isDirectory ? "--files" : "--database";
+
+    private static string Kind(bool isDirectory) => isDirectory ? "directory" : "database";
+
+    private static void RequireNamed(string database, MachineFiles machine, bool isDirectory)
     {
         if (!machine.Names(database))
         {
             throw new IOException(
-                $"Waiting for {machine.Address}, which may have the new database {database}. "
+                $"Waiting for {machine.Address}, which may have the new {Kind(isDirectory)} {database}. "
                     + (machine.IsOldVersion ? "Upgrade Graft and restart" : "Restart")
-                    + $" graft run on that machine with --database for {database}."
+                    + $" graft run on that machine with {Option(isDirectory)} for {database}."
             );
         }
     }

@@ -122,14 +122,18 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     /// <summary>Prepares the files for a run. No process may have them open.</summary>
-    /// <param name="databases">
-    /// The named databases of the run. Those that the tree has in replicated directories are rebuilt too.
-    /// </param>
+    /// <param name="databases">The named databases of the run.</param>
     /// <param name="source">The replicated pages.</param>
+    /// <param name="hasDirectories">Whether to rebuild the databases in the replicated directories too.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <returns>The real paths of the files that were rebuilt from the replicated pages.</returns>
     /// <exception cref="IOException">A file can't be created or moved.</exception>
-    internal string[] Make(IReadOnlyList<ProgramDatabase> databases, PageSource source, CancellationToken cancellation)
+    internal string[] Make(
+        IReadOnlyList<ProgramDatabase> databases,
+        PageSource source,
+        bool hasDirectories,
+        CancellationToken cancellation
+    )
     {
         lock (_gate)
         {
@@ -140,6 +144,7 @@ internal sealed class ProgramFiles : IDisposable
         string[] replicated = [.. source.Databases.Select(static known => known.Name)];
         IEnumerable<ProgramDatabase> discovered = replicated
             .Except(_databases.Select(static database => database.Name), StringComparer.Ordinal)
+            .Where(_ => hasDirectories)
             .Select(Find)
             .OfType<ProgramDatabase>();
         List<string> rebuilt = [];
@@ -168,6 +173,18 @@ internal sealed class ProgramFiles : IDisposable
 
         return [.. rebuilt];
     }
+
+    /// <summary>
+    /// Lists the paths of the named databases, and of those that this machine had under earlier options.
+    /// </summary>
+    internal string[] ListPaths() =>
+        [
+            .. _databases.Where(static each => !TreePath.Of(each.Name).IsRoot).Select(static each => each.Path),
+            .. (File.Exists(_knownPath) ? File.ReadLines(_knownPath) : []).Where(path =>
+                File.Exists(RecordPathOf(Path.GetFileName(path)))
+                && !_databases.Any(each => each.Name == Path.GetFileName(path))
+            ),
+        ];
 
     /// <summary>Returns the observer that must see every commit of a database.</summary>
     /// <exception cref="IOException">This machine doesn't replicate the database.</exception>
@@ -239,10 +256,10 @@ internal sealed class ProgramFiles : IDisposable
         _contents
             .GetOrAdd(
                 database.Name,
-                static (name, state) =>
+                static (_, state) =>
                     (
                         state.Database,
-                        new ReplicatedContent(state.Files.RecordPathOf(name), state.Files._boot)
+                        new ReplicatedContent(state.Files.FindRecord(state.Database), state.Files._boot)
                         {
                             Replicated = () => state.Files.MarkKnown(state.Database),
                         }
@@ -250,6 +267,25 @@ internal sealed class ProgramFiles : IDisposable
                 (Files: this, Database: database)
             )
             .Content;
+
+    // A database gets a new name when --files is added for its directory, and its record must follow.
+    private string FindRecord(ProgramDatabase database)
+    {
+        string fileName = Path.GetFileName(database.Path);
+        (string record, string former) = (RecordPathOf(database.Name), RecordPathOf(fileName));
+        if (
+            !File.Exists(record)
+            && File.Exists(former)
+            && IsKnown(database)
+            && !_databases.Any(each => each.Name == fileName)
+        )
+        {
+            File.Copy(former, record);
+            File.SetLastWriteTimeUtc(record, File.GetLastWriteTimeUtc(former));
+        }
+
+        return record;
+    }
 
     // The name of a database in a replicated directory is a path.
     private string RecordPathOf(string name) =>

@@ -158,7 +158,7 @@ internal sealed class ProgramHost(
                 continue;
             }
 
-            (NodeId? elsewhere, ProgramDatabase[] toAdopt) = await placement.ChooseAsync(linked.Token);
+            (NodeId? elsewhere, string[] toAdopt) = await placement.ChooseAsync(linked.Token);
             if (toAdopt.Length > 0 && elsewhere is not null)
             {
                 // Only this machine has these files, so a failure is a reason to wait, not to fail over.

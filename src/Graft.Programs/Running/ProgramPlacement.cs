@@ -10,6 +10,7 @@ namespace Graft.Programs;
 /// <param name="node">This node.</param>
 /// <param name="pages">The page group.</param>
 /// <param name="files">The application's files on this machine.</param>
+/// <param name="directories">The replicated directories on this machine, or null if there are none.</param>
 /// <param name="machines">Queries the other machines about their files.</param>
 /// <param name="logger">The node's logger.</param>
 internal sealed class ProgramPlacement(
@@ -17,34 +18,58 @@ internal sealed class ProgramPlacement(
     GraftNode node,
     GraftGroup pages,
     ProgramFiles files,
+    ProgramDirectories? directories,
     ProgramMachines machines,
     ILogger logger
 )
 {
     private readonly GraftGroup _main = node.Group();
 
+    // A database inside a replicated directory is adopted with that directory.
+    private readonly ProgramDatabase[] _databases =
+    [
+        .. options.Databases.Where(static each => TreePath.Of(each.Name).IsRoot),
+    ];
+
     /// <summary>Whether the default group's leader is another node that can run the application.</summary>
     /// <remarks>A node started with <c>graft start</c> can't, and is not a voter in the page group.</remarks>
     internal bool IsLedElsewhere() => _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
 
-    /// <summary>Adds this machine's database files to a report.</summary>
+    /// <summary>Adds this machine's databases and directories to a report.</summary>
     internal NodeVitals DescribeFiles(NodeVitals vitals) =>
         vitals with
         {
             Program = Path.GetFileName(options.Command[0]),
             HasProgramFile = files.HasOwn,
-            ProgramDatabases = MachineFiles.Format(options.Databases),
+            ProgramDatabases = MachineFiles.Format(_databases.Select(static each => (each.Name, each.Exists))),
+            ProgramRoots = MachineFiles.Format(
+                options.Roots.Select(root => (root.Name, directories!.HasContents(root)))
+            ),
             ProgramLastRun = files.LastRun,
         };
 
     /// <summary>
-    /// Returns the node that must lead next (null for this node), and the new databases to adopt from this machine.
+    /// Returns the node that must lead next (null for this node), and the names of the new databases and directories to
+    /// adopt from this machine.
     /// </summary>
     /// <exception cref="IOException">The application must wait. The message gives the reason.</exception>
-    internal async Task<(NodeId? Elsewhere, ProgramDatabase[] ToAdopt)> ChooseAsync(CancellationToken cancellation)
+    internal async Task<(NodeId? Elsewhere, string[] ToAdopt)> ChooseAsync(CancellationToken cancellation)
     {
-        (string[] replicated, long lastRun) = await ReadCatalogAsync(cancellation);
-        string[] named = [.. options.Databases.Select(static database => database.Name)];
+        (string[] databases, string[] roots, long lastRun, int rules) = await ReadCatalogAsync(cancellation);
+        if (options.Roots.Count > 0 && rules < PageStateMachine.RulesMax)
+        {
+            throw new IOException(
+                "--files requires all nodes to be running version 0.3.0 or later. Finish the upgrade, or start this "
+                    + "node without --files until then."
+            );
+        }
+
+        string[] replicated = [.. databases, .. roots];
+        string[] named =
+        [
+            .. _databases.Select(static each => each.Name),
+            .. options.Roots.Select(static each => each.Name),
+        ];
         string[] added = [.. named.Except(replicated, StringComparer.Ordinal)];
         string[] unnamed = [.. replicated.Except(named, StringComparer.Ordinal)];
         bool isFirstStart = replicated.Length == 0;
@@ -61,17 +86,14 @@ internal sealed class ProgramPlacement(
             static name => name,
             name =>
                 isFirstStart
-                    ? DatabaseAdoption.ChooseAtFirstStart(name, all)
-                    : DatabaseAdoption.ChooseLater(name, all, lastRun),
+                    ? DatabaseAdoption.ChooseAtFirstStart(name, all, IsDirectory(name))
+                    : DatabaseAdoption.ChooseLater(name, all, lastRun, IsDirectory(name)),
             StringComparer.Ordinal
         );
-        ProgramDatabase[] toAdopt =
-        [
-            .. options.Databases.Where(database => holders.GetValueOrDefault(database.Name)?.Node == node.Id),
-        ];
-        Array.ForEach(toAdopt, database => LogAdoption(database, all));
+        string[] toAdopt = [.. added.Where(name => holders[name]?.Node == node.Id)];
+        Array.ForEach(toAdopt, name => LogAdoption(name, all));
         MachineFiles? next = holders.Values.FirstOrDefault(holder => holder is not null && holder.Node != node.Id)
-            ?? FindMachineNaming(unnamed, named, all);
+            ?? FindMachineNaming(unnamed, named, roots, all);
         if (next is null && added.Length == 0)
         {
             // The default group will have a leader soon, because both groups normally have the same members.
@@ -96,10 +118,10 @@ internal sealed class ProgramPlacement(
         return (next?.Node, toAdopt);
     }
 
-    // Finds a machine that is configured with a replicated database that this machine's --database options omit. The
-    // application would start without that database here. If no machine is configured with the database anymore, the
-    // operator removed it on purpose.
-    private MachineFiles? FindMachineNaming(string[] unnamed, string[] named, MachineFiles[] all)
+    // Finds a machine that is configured with a replicated database or directory that this machine's options omit.
+    // The application would start without that data here. If no machine is configured with it anymore, the operator
+    // removed it on purpose.
+    private MachineFiles? FindMachineNaming(string[] unnamed, string[] named, string[] roots, MachineFiles[] all)
     {
         MachineFiles? other = Array.Find(all, machine =>
             pages.Members.IsVoter(machine.Node)
@@ -109,37 +131,64 @@ internal sealed class ProgramPlacement(
         if (other is not null)
         {
             string lacking = string.Join(", ", unnamed.Where(other.Names));
+            string option = DatabaseAdoption.Option(
+                unnamed.Where(other.Names).Intersect(roots, StringComparer.Ordinal).Any()
+            );
             Log.Warns(
                 logger,
-                $"This machine was started without --database for {lacking}, so the application is moving to "
-                    + $"{other.Address}. Start all machines with the same --database options."
+                $"This machine was started without {option} for {lacking}, so the application is moving to "
+                    + $"{other.Address}. Start all machines with the same {option} options."
             );
         }
 
         return other;
     }
 
-    private void LogAdoption(ProgramDatabase database, MachineFiles[] all)
+    private void LogAdoption(string name, MachineFiles[] all)
     {
-        Log.Tells(logger, $"Adopting this machine's {database.Name} as the cluster's database.");
-        foreach (MachineFiles other in all.Where(machine => machine.Node != node.Id && machine.Has(database.Name)))
+        Log.Tells(
+            logger,
+            $"Adopting this machine's {name} as the cluster's {(IsDirectory(name) ? "directory" : "database")}."
+        );
+        foreach (MachineFiles other in all.Where(machine => machine.Node != node.Id && machine.Has(name)))
         {
             Log.Warns(
                 logger,
-                $"{other.Address} also has a file named {database.Name}, which will not be used. If the contents "
-                    + "differ, that file will be moved aside when the application starts on that machine."
+                IsDirectory(name)
+                    ? $"{other.Address} also has files in {name}, which will not be used. Those that differ will be "
+                        + "moved aside on that machine."
+                    : $"{other.Address} also has a file named {name}, which will not be used. If the contents "
+                        + "differ, that file will be moved aside when the application starts on that machine."
             );
         }
     }
 
-    private async Task<(string[] Databases, long LastRun)> ReadCatalogAsync(CancellationToken cancellation)
+    private bool IsDirectory(string name) => options.Roots.Any(root => root.Name == name);
+
+    // A directory whose import was interrupted counts as missing, so that the import is repeated.
+    private async Task<(string[] Databases, string[] Directories, long LastRun, int Rules)> ReadCatalogAsync(
+        CancellationToken cancellation
+    )
     {
-        (string[], long) catalog = ([], 0);
+        (string[], string[], long, int) catalog = ([], [], 0, 0);
         await pages.VisitAsync(
-            machine =>
+            visited =>
             {
-                using PageSource source = ((PageStateMachine)machine).OpenSource();
-                catalog = ([.. source.Databases.Select(static database => database.Name)], (long)source.Run);
+                var machine = (PageStateMachine)visited;
+                IReadOnlyList<(byte[] Name, TreeEntry Entry)> roots = machine.Tree.List(default);
+                catalog = (
+                    NamesOf(TreeEntryKind.Database),
+                    NamesOf(TreeEntryKind.Directory),
+                    (long)machine.Run.Number,
+                    machine.Rules
+                );
+
+                string[] NamesOf(TreeEntryKind kind) =>
+                    [
+                        .. roots
+                            .Where(root => root.Entry.Kind == kind && !root.Entry.IsIncomplete)
+                            .Select(static root => new TreePath(root.Name).ToString()),
+                    ];
             },
             cancellation: cancellation
         );

@@ -11,6 +11,7 @@ namespace Graft.Programs;
 /// <param name="options">The application's options.</param>
 /// <param name="pages">The page group.</param>
 /// <param name="files">The application's files on this machine.</param>
+/// <param name="directories">The replicated directories on this machine, or null if there are none.</param>
 /// <param name="health">Receives the results of the health checks.</param>
 /// <param name="output">Receives the application's output.</param>
 /// <param name="logger">The node's logger.</param>
@@ -18,6 +19,7 @@ internal sealed class ProgramRunner(
     ProgramOptions options,
     GraftGroup pages,
     ProgramFiles files,
+    ProgramDirectories? directories,
     ProgramHealth health,
     ProgramOutput output,
     ILogger logger
@@ -107,7 +109,8 @@ internal sealed class ProgramRunner(
                     Log.Lost(logger, next);
                 }
             },
-            leading
+            leading,
+            stop
         );
         return failure;
     }
@@ -116,12 +119,30 @@ internal sealed class ProgramRunner(
     /// Replicates this machine's files without starting the application, which also needs a file from another machine.
     /// </summary>
     /// <exception cref="IOException">The files could not be replicated.</exception>
-    internal Task AdoptAsync(ProgramDatabase[] databases, CancellationToken leading, CancellationToken stop) =>
-        SuperviseAsync(
+    internal async Task AdoptAsync(string[] names, CancellationToken leading, CancellationToken stop)
+    {
+        ProgramRoot[] roots = [.. options.Roots.Where(root => names.Contains(root.Name, StringComparer.Ordinal))];
+        if (roots.Length > 0)
+        {
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
+            await RunWithoutFilesAsync((run, cancellation) => ImportAsync(run, roots, cancellation), linked.Token);
+        }
+
+        ProgramDatabase[] databases =
+        [
+            .. options.Databases.Where(each => names.Contains(each.Name, StringComparer.Ordinal)),
+        ];
+        if (databases.Length == 0)
+        {
+            return;
+        }
+
+        await SuperviseAsync(
             // The supervisor sends all pages before starting the command, so a no-op command is enough.
             options with
             {
                 Databases = databases,
+                Roots = [],
                 Command = ["true"],
             },
             async (_, program) =>
@@ -132,8 +153,10 @@ internal sealed class ProgramRunner(
                     throw new IOException(failure);
                 }
             },
-            leading
+            leading,
+            stop
         );
+    }
 
     /// <summary>
     /// Performs a maintenance run: runs the command of a <c>graft exec</c> process, and any others that arrive before
@@ -159,7 +182,8 @@ internal sealed class ProgramRunner(
                 await finished.CancelAsync();
                 await running;
             },
-            leading
+            leading,
+            stop
         );
 
     /// <summary>Performs a run that has no processes and no local files.</summary>
@@ -235,30 +259,42 @@ internal sealed class ProgramRunner(
     private async Task SuperviseAsync(
         ProgramOptions runOptions,
         Func<PageRun, SupervisedProgram, Task> serve,
-        CancellationToken leading
+        CancellationToken leading,
+        CancellationToken stop
     )
     {
         PageRun run = await _log.BeginRunAsync(leading);
         bool mayHaveProcesses = false;
+        bool mayFlush = false;
         try
         {
-            RunDatabases databases = await MakeFilesAsync(run, runOptions.Databases, leading)
+            DirectoryRun? tracked = runOptions.Roots.Count > 0 ? await BeginDirectoriesAsync(run, leading, stop) : null;
+            RunDatabases databases = await MakeFilesAsync(run, runOptions, leading)
                 ?? throw new OperationCanceledException("Another run has begun.");
             await using SupervisedProgram program = await SupervisedProgram.StartAsync(
                 runOptions,
                 run,
-                databases,
+                databases with
+                {
+                    Barrier = tracked?.Sync,
+                    Hints = tracked?.Sync,
+                },
                 pages,
                 Findings,
                 output,
                 logger
             );
             mayHaveProcesses = true;
+            tracked?.Start(
+                root => program.Foreign(directories!.Locate(root), "The path no longer leads to the same directory."),
+                program.Fail
+            );
             await serve(run, program);
-            mayHaveProcesses = false;
+            (mayHaveProcesses, mayFlush) = (false, !program.HasForeignFile);
         }
         finally
         {
+            await (directories?.EndRunAsync(mayFlush) ?? Task.CompletedTask);
             if (!mayHaveProcesses)
             {
                 await EndAsync(run);
@@ -268,13 +304,25 @@ internal sealed class ProgramRunner(
         }
     }
 
-    // Returns null if the run is already over.
-    private async Task<RunDatabases?> MakeFilesAsync(
+    private Task ImportAsync(PageRun run, IReadOnlyList<ProgramRoot> roots, CancellationToken cancellation) =>
+        directories!.ImportAsync(run, roots, files.ListPaths(), cancellation);
+
+    // The placement has made sure that this machine provides the directories that the cluster lacks.
+    private async Task<DirectoryRun> BeginDirectoriesAsync(
         PageRun run,
-        IReadOnlyList<ProgramDatabase> databases,
-        CancellationToken leading
+        CancellationToken leading,
+        CancellationToken stop
     )
     {
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
+        await ImportAsync(run, options.Roots, linked.Token);
+        return await directories!.BeginRunAsync(run, leading, linked.Token);
+    }
+
+    // Returns null if the run is already over.
+    private async Task<RunDatabases?> MakeFilesAsync(PageRun run, ProgramOptions runOptions, CancellationToken leading)
+    {
+        IReadOnlyList<ProgramDatabase> databases = runOptions.Databases;
         using PageSource? source = await _writer.OpenSourceAsync(run, leading);
         if (source is null)
         {
@@ -287,7 +335,7 @@ internal sealed class ProgramRunner(
         return new RunDatabases(
             replica!,
             [.. databases.Select(static database => database.Name)],
-            await Task.Run(() => files.Make(databases, source, leading), leading),
+            await Task.Run(() => files.Make(databases, source, runOptions.Roots.Count > 0, leading), leading),
             files.ObserverOf,
             files.MarkForeign
         );

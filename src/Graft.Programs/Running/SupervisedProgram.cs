@@ -72,6 +72,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// <summary>Why the application was killed through no fault of its own or of this machine, or null.</summary>
     internal string? Interruption => Volatile.Read(ref _end) is { IsFailure: false } end ? end.Reason : null;
 
+    /// <summary>Whether a file or directory was replaced from outside during the run.</summary>
+    internal bool HasForeignFile { get; private set; }
+
     private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor is not connected.");
 
     /// <summary>Starts the supervisor, which starts the application after receiving the first lease.</summary>
@@ -150,6 +153,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 
     public void Foreign(string path, string reason)
     {
+        HasForeignFile = true;
         RecordEnd($"{path} was replaced from outside. {reason}", isFailure: false);
         Link.Kill();
     }
@@ -202,6 +206,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 $"{Databases.Machine.Rules}",
                 .. Databases.Rebuilt.SelectMany(static file => (string[])["--replicated", file]),
                 .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
+                .. _options.Roots.SelectMany(static root => (string[])["--files", $"{root.Name}={root.Path}"]),
+                .. _options.Excludes.SelectMany(static pattern => (string[])["--exclude", pattern]),
                 "--",
                 .. _options.Command,
             ];
@@ -266,6 +272,10 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 case var kind when CommitRouter.Handles(kind):
                     await commits.AddAsync(message);
                     continue;
+                case SupervisorMessage.Hint:
+                    var path = new TreePath(message.Body.ToArray());
+                    Databases.Hints?.Add((FileHint)message.Header.Flags, (int)message.Header.Number, path);
+                    break;
                 case SupervisorMessage.Ended:
                     exitCode = (int)message.Header.Number;
                     break;

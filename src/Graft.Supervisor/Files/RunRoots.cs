@@ -62,7 +62,7 @@ internal sealed class RunRoots
     {
         int index = Find(realPath, out ReadOnlySpan<byte> rest);
         length = 0;
-        if (index < 0 || (!rest.IsEmpty && _excludes.IsExcluded(rest[1..], isDirectory: false)))
+        if (index < 0)
         {
             return false;
         }
@@ -71,7 +71,7 @@ internal sealed class RunRoots
         name.CopyTo(to);
         rest.CopyTo(to[name.Length..]);
         length = name.Length + rest.Length;
-        return true;
+        return !_excludes.IsExcludedInTree(to[..length], isDirectory: false);
     }
 
     /// <summary>

@@ -34,6 +34,28 @@ internal sealed class ExcludePatterns
         return false;
     }
 
+    /// <summary>
+    /// Like <see cref="IsExcluded"/>, for a path that starts with the name of its replicated directory.
+    /// </summary>
+    /// <remarks>A pattern may start with that name too, and then applies to that directory.</remarks>
+    internal bool IsExcludedInTree(ReadOnlySpan<byte> treePath, bool isDirectory)
+    {
+        ReadOnlySpan<byte> relative = Rest(treePath);
+        foreach (Pattern pattern in _patterns)
+        {
+            if (
+                pattern.Components is [var first, _, ..]
+                && treePath[..Math.Max(0, treePath.IndexOf(Slash))].SequenceEqual(first)
+                && Matches(pattern.Components.AsSpan(1), relative, isDirectory || !pattern.IsDirectoryOnly)
+            )
+            {
+                return true;
+            }
+        }
+
+        return IsExcluded(relative, isDirectory);
+    }
+
     private static Pattern ParseOne(string text)
     {
         string trimmed = text.TrimEnd('/');

@@ -42,6 +42,26 @@ public sealed class DatabaseAdoptionTests
     }
 
     [Fact]
+    public void A_directory_is_adopted_by_the_same_rules()
+    {
+        MachineFiles[] machines = [Report("m1", "-site"), Report("m2", "+site"), Report("m3", "+other")];
+
+        IOException waits = Assert.Throws<IOException>(() =>
+            DatabaseAdoption.ChooseLater("site", machines, lastRun: 0, isDirectory: true)
+        );
+
+        Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("site", machines, isDirectory: true)?.Address);
+        Assert.EndsWith(
+            "Restart graft run on that machine with --files for site.",
+            waits.Message,
+            StringComparison.Ordinal
+        );
+
+        static MachineFiles Report(string address, string roots) =>
+            new(address, default, new NodeVitals { HasProgramFile = false, ProgramRoots = roots });
+    }
+
+    [Fact]
     public void At_the_first_start_a_node_of_version_0_2_can_provide_the_file() =>
         Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("a.db", Read("-a.db", "", "+a.db"))?.Address);
 

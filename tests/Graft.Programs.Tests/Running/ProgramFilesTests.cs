@@ -260,7 +260,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         using var files = new ProgramFiles(databases, _folder.FullName, _boot, _told.Add);
         using PageSource source = _machine.OpenSource();
 
-        files.Make(databases, source, TestContext.Current.CancellationToken);
+        files.Make(databases, source, hasDirectories: true, TestContext.Current.CancellationToken);
 
         Assert.Equal(page, ReadBytes(Path.Join(site, "shared/shop.db")));
     }
@@ -383,7 +383,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     private string[] Make(ProgramFiles files)
     {
         using PageSource source = _machine.OpenSource();
-        return files.Make([Shop], source, TestContext.Current.CancellationToken);
+        return files.Make([Shop], source, hasDirectories: true, TestContext.Current.CancellationToken);
     }
 
     // Simulates a commit on this machine, which reaches the log first and then the file.

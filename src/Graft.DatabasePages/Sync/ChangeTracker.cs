@@ -1,0 +1,513 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Tracks the paths that may differ from the tree during one run. Thread-safe.</summary>
+/// <remarks>
+/// Three namespaces are involved: the file system is ahead of the events that have been processed, and those are ahead
+/// of the tree by the pending moves. Dirty paths and watches use the middle one. A reader therefore calls
+/// <see cref="Observe"/>, opens the file, and then calls <see cref="Check"/> to learn whether a rename intervened.
+/// </remarks>
+internal sealed partial class ChangeTracker : IDisposable
+{
+    // The time for which changes accumulate before a background round.
+    private static readonly TimeSpan BackgroundDelay = TimeSpan.FromMilliseconds(200);
+
+    // Deletions by outside processes wait for this pause, so that an rm -rf of a root is recognized before it spreads.
+    private static readonly TimeSpan DeletionPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DeletionDelayMax = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private readonly SyncContext _context;
+    private readonly DirectoryWatches _watches;
+    private readonly OpenWriters _writers;
+    private readonly Dictionary<TreePath, DirtyPath> _dirty = [];
+    private readonly Queue<DirtyPath> _scans = new();
+    private readonly List<PendingMove> _moves = [];
+    private readonly HashSet<TreePath> _databases;
+    private readonly Func<TreePath, bool> _isDatabase;
+    private long _sequence;
+
+    // The sequence number of the last loss of events.
+    private long _resetAt;
+
+    // The timestamp of the first change since the last cut.
+    private long? _changedSince;
+    private bool _hasDeferred;
+    private long _settledNs;
+
+    internal ChangeTracker(SyncContext context)
+    {
+        _context = context;
+        _watches = new DirectoryWatches(context.Local.CreateWatcher());
+        _writers = new OpenWriters(context.Local);
+        _databases = [.. context.Tree.ListDatabases()];
+        _isDatabase = _databases.Contains;
+        _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
+        Reset();
+    }
+
+    /// <summary>A time before which all changes have been replicated, except those of large open files.</summary>
+    internal long SettledNs => Volatile.Read(ref _settledNs);
+
+    /// <summary>Whether some directories have no watch, and must be scanned before each commit.</summary>
+    internal bool HasUnwatched
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _watches.HasUnwatched;
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _watches.Dispose();
+        }
+    }
+
+    /// <summary>Returns whether a commit may proceed without a round.</summary>
+    internal bool IsSettled()
+    {
+        lock (_gate)
+        {
+            if (!Planted.BarrierSkipsDrain)
+            {
+                Drain();
+            }
+
+            foreach (DirtyPath entry in _dirty.Values)
+            {
+                if (entry.DeferredSince is null && !IsExempt(entry))
+                {
+                    return false;
+                }
+            }
+
+            return !_watches.HasUnwatched;
+        }
+    }
+
+    /// <summary>Processes events, and returns whether a background round is due.</summary>
+    internal bool Poll()
+    {
+        lock (_gate)
+        {
+            Drain();
+            ExpireRemovals();
+            ReleaseDeferred(isForced: false);
+            if (_dirty.Count == 0 && !_watches.HasUnwatched)
+            {
+                _settledNs = Math.Max(_settledNs, _context.NowNs - SyncContext.TimestampErrorNs);
+            }
+
+            return _changedSince is { } since && _context.Time.GetElapsedTime(since) >= BackgroundDelay;
+        }
+    }
+
+    /// <summary>Schedules the scans of the directories that have no watch.</summary>
+    internal void BeginPass()
+    {
+        lock (_gate)
+        {
+            Drain();
+            foreach (TreePath directory in _watches.TakeUnwatched())
+            {
+                RequestScan(Require(directory));
+            }
+        }
+    }
+
+    /// <summary>Includes the deletions by outside processes in the next round.</summary>
+    internal void ReleaseDeletions()
+    {
+        lock (_gate)
+        {
+            Drain();
+            ReleaseDeferred(isForced: true);
+        }
+    }
+
+    /// <summary>Returns the next directory to scan, or otherwise all paths that are dirty at this instant.</summary>
+    /// <remarks>With no scan outstanding, every file is either in the tree or has a dirty path.</remarks>
+    internal (DirtyPath? Scan, Cut? Cut) ScanOrCut()
+    {
+        lock (_gate)
+        {
+            Drain();
+            while (_scans.TryDequeue(out DirtyPath? directory))
+            {
+                if (directory is { IsRetired: false, NeedsScan: true })
+                {
+                    return (directory, null);
+                }
+            }
+
+            _changedSince = null;
+            var cut = new Cut(_sequence, [], []);
+            foreach (DirtyPath entry in _dirty.Values.Where(static entry => entry.DeferredSince is null))
+            {
+                if (IsExempt(entry))
+                {
+                    cut.Open.Add(entry);
+                }
+                else
+                {
+                    cut.Required.Add((entry, entry.Path, FindDisplacement(entry.Path)));
+                }
+            }
+
+            return (null, cut);
+        }
+    }
+
+    /// <summary>Watches a directory that is about to be listed.</summary>
+    /// <returns>Null if the directory has moved, and is scheduled again.</returns>
+    internal Observation? Watch(DirtyPath directory)
+    {
+        lock (_gate)
+        {
+            Observation seen = Describe(directory);
+            int watch = IsIgnored(seen.Path, isDirectory: true) ? IFileWatcher.Missing : _watches.Watch(seen.Path);
+            if (!IsScanValid(seen))
+            {
+                return null;
+            }
+
+            _watches.Bind(watch, seen.Path);
+            return seen;
+        }
+    }
+
+    /// <summary>Marks the subdirectories and changed files that a scan has found.</summary>
+    internal void EndScan(in Observation seen, List<(TreePath Path, bool IsDirectory)> found)
+    {
+        lock (_gate)
+        {
+            if (IsScanValid(seen))
+            {
+                seen.Entry.ScannedAt = seen.Sequence;
+                found.ForEach(child => MarkFound(child.Path, child.IsDirectory));
+            }
+        }
+    }
+
+    /// <summary>Schedules a scan again after it has failed.</summary>
+    internal void RetryScan(DirtyPath directory)
+    {
+        lock (_gate)
+        {
+            _scans.Enqueue(directory);
+        }
+    }
+
+    /// <summary>Marks a path whose change produced no event.</summary>
+    internal void MarkFound(TreePath path, bool isDirectory)
+    {
+        lock (_gate)
+        {
+            if (IsIgnored(path, isDirectory))
+            {
+                return;
+            }
+
+            DirtyPath entry = Require(path);
+            entry.ModifiedAt = _sequence;
+            _writers.MarkReplaced(path);
+            if (isDirectory)
+            {
+                RequestScan(entry);
+            }
+        }
+    }
+
+    /// <summary>Adds a path that only the tree has to a cut, unless the path is dirty already.</summary>
+    internal DirtyPath? MarkMissing(TreePath path, bool isDirectory, Cut cut)
+    {
+        lock (_gate)
+        {
+            if (_dirty.ContainsKey(path) || IsIgnored(path, isDirectory))
+            {
+                return null;
+            }
+
+            DirtyPath entry = Require(path);
+            (entry.ChangedAt, entry.RequiredAt) = (cut.Sequence, cut.Sequence);
+            entry.DeferredSince = _hasDeferred ? _context.Time.GetTimestamp() : null;
+            return _hasDeferred ? null : entry;
+        }
+    }
+
+    internal bool IsDirty(TreePath path)
+    {
+        lock (_gate)
+        {
+            return _dirty.ContainsKey(path);
+        }
+    }
+
+    /// <summary>Returns whether a path is excluded, or belongs to a database.</summary>
+    internal bool IsIgnored(TreePath path, bool isDirectory)
+    {
+        lock (_gate)
+        {
+            return _databases.Contains(path)
+                || DatabaseCompanions.IsCompanion(path, _isDatabase)
+                || _context.IsExcluded(path, isDirectory);
+        }
+    }
+
+    internal bool ContainsDatabase(TreePath directory)
+    {
+        lock (_gate)
+        {
+            return _databases.Any(database => database.IsAtOrBelow(directory));
+        }
+    }
+
+    /// <summary>Removes and returns the pending moves, which must be passed to <see cref="EndMoves"/>.</summary>
+    internal PendingMove[] TakeMoves()
+    {
+        lock (_gate)
+        {
+            PendingMove[] moves = [.. _moves];
+            _moves.Clear();
+            return moves;
+        }
+    }
+
+    /// <param name="moves">The moves.</param>
+    /// <param name="areApplied">
+    /// False if the tree may lack some of the moves, so that all paths must be compared.
+    /// </param>
+    internal void EndMoves(PendingMove[] moves, bool areApplied)
+    {
+        lock (_gate)
+        {
+            foreach (PendingMove move in moves)
+            {
+                move.Entry.PendingMoves--;
+                RetireIfClean(move.Entry);
+            }
+
+            if (!areApplied)
+            {
+                Reset();
+            }
+        }
+    }
+
+    /// <summary>Returns the state of a dirty path, or null if nothing is left to send.</summary>
+    /// <param name="entry">The dirty path.</param>
+    /// <param name="followsSuccessor">Whether to observe the file that has replaced this one.</param>
+    internal Observation? Observe(DirtyPath entry, bool followsSuccessor)
+    {
+        lock (_gate)
+        {
+            while (followsSuccessor && entry.Successor is { } successor)
+            {
+                entry = successor;
+            }
+
+            return entry.IsRetired ? null : Describe(entry);
+        }
+    }
+
+    /// <param name="seen">The observation.</param>
+    /// <param name="cut">The cut of the current pass.</param>
+    /// <param name="scope">The part of the tree that no pending move may affect.</param>
+    internal ObservationCheck Check(in Observation seen, Cut cut, TreeScope scope)
+    {
+        TreePath path = seen.Path;
+        lock (_gate)
+        {
+            Drain();
+            if (IsStale(cut) || FindDisplacement(seen.Entry.Path) > cut.Sequence)
+            {
+                return ObservationCheck.Lost;
+            }
+
+            bool isRenamed =
+                seen.Entry.IsRetired
+                || seen.Entry.MovedAt > seen.Sequence
+                || (scope != TreeScope.None && _moves.Exists(move => Affects(move, path, scope)));
+            return isRenamed ? ObservationCheck.Renamed : ObservationCheck.Valid;
+        }
+    }
+
+    /// <summary>Returns whether events were lost since a cut.</summary>
+    internal bool IsStale(Cut cut) => Volatile.Read(ref _resetAt) > cut.Sequence;
+
+    /// <summary>Returns whether a missing path was already missing at the cut, and hasn't changed since.</summary>
+    /// <param name="seen">The observation that found the path missing.</param>
+    /// <param name="cut">The cut of the current pass.</param>
+    /// <param name="isCutSent">Whether the tree has all other changes of the cut, and thus any moved file.</param>
+    internal bool MayDelete(in Observation seen, Cut cut, bool isCutSent)
+    {
+        lock (_gate)
+        {
+            DirtyPath entry = seen.Entry;
+            return Check(seen, cut, TreeScope.Subtree) == ObservationCheck.Valid
+                && entry.ChangedAt <= cut.Sequence
+                && entry.DeferredSince is null
+                && (isCutSent || (FindDisplacement(seen.Path) == 0 && entry.DeletedAt == entry.ChangedAt));
+        }
+    }
+
+    internal bool IsUnwatched(TreePath path)
+    {
+        lock (_gate)
+        {
+            return _watches.IsUnwatched(path.Parent);
+        }
+    }
+
+    /// <summary>Records that the tree has the state that was read after an observation.</summary>
+    /// <param name="seen">The observation.</param>
+    /// <param name="isLarge">Whether the path is a large file.</param>
+    /// <returns>Whether the file was written without being closed, and no writer is known.</returns>
+    internal bool Confirm(in Observation seen, bool isLarge = false)
+    {
+        lock (_gate)
+        {
+            DirtyPath entry = seen.Entry;
+            if (entry.IsRetired)
+            {
+                return false;
+            }
+
+            bool isWritten = entry.WrittenAt > entry.SyncedAt;
+            bool isClosed = entry.ClosedAt > Math.Max(entry.SyncedAt, entry.WrittenAt);
+            (entry.SyncedAt, entry.MarkedNs) = (Math.Max(entry.SyncedAt, seen.Sequence), seen.TimeNs);
+            (entry.StreamedAt, entry.StreamOffset) = (0, 0);
+            RetireIfClean(entry);
+
+            // A later change may have replaced the file, or be an open that the writer's record must outlive.
+            return entry.RequiredAt <= seen.Sequence
+                && !_writers.MarkSynced(entry.Path, isLarge, isClosed)
+                && isWritten
+                && !isClosed;
+        }
+    }
+
+    internal void AdoptWriter(TreePath path, FileWriter holder)
+    {
+        lock (_gate)
+        {
+            _writers.Adopt(path, holder);
+        }
+    }
+
+    /// <summary>Records that all required changes from before a time are in the tree.</summary>
+    internal void EndPass(Cut cut, long startedNs)
+    {
+        lock (_gate)
+        {
+            if (IsStale(cut))
+            {
+                return;
+            }
+
+            long oldest = _dirty
+                .Values.Where(static entry => entry.StreamedAt == 0)
+                .Aggregate(startedNs, static (time, entry) => Math.Min(time, entry.MarkedNs));
+            _settledNs = Math.Max(_settledNs, oldest - SyncContext.TimestampErrorNs);
+            if (_dirty.Count < 16 && _dirty.Capacity > 4096)
+            {
+                _dirty.TrimExcess();
+            }
+        }
+    }
+
+    internal TreePath[] ListDirty(int countMax)
+    {
+        lock (_gate)
+        {
+            return [.. _dirty.Keys.Take(countMax)];
+        }
+    }
+
+    private static bool Affects(PendingMove move, TreePath path, TreeScope scope) =>
+        scope == TreeScope.Subtree
+            ? path.Overlaps(move.From) || path.Overlaps(move.To)
+            : path.IsAtOrBelow(move.From) || path.IsAtOrBelow(move.To);
+
+    private Observation Describe(DirtyPath entry) =>
+        new(
+            entry,
+            entry.Path,
+            _sequence,
+            _context.NowNs,
+            entry.ModifiedAt > entry.SyncedAt,
+            entry.ClosedAt > entry.SyncedAt,
+            _writers.IsAppendOnly(entry.Path),
+            _databases.Contains(entry.Path),
+            !entry.NeedsScan && entry.ScannedAt > entry.SyncedAt
+        );
+
+    private bool IsExempt(DirtyPath entry) =>
+        entry.RequiredAt <= entry.SyncedAt
+        && entry.PendingMoves == 0
+        && !entry.NeedsScan
+        && (Planted.BarrierTrustsCloseEvent || _writers.IsOpen(entry.Path));
+
+    private bool IsScanValid(in Observation seen)
+    {
+        Drain();
+        DirtyPath entry = seen.Entry;
+        long disturbedAt = Math.Max(Math.Max(entry.MovedAt, entry.ScanAt), FindDisplacement(entry.Path));
+        if (entry.IsRetired || _resetAt > seen.Sequence || disturbedAt > seen.Sequence)
+        {
+            _scans.Enqueue(entry);
+            return false;
+        }
+
+        return true;
+    }
+
+    // Returns when the path or a directory above it was last displaced, or 0.
+    private long FindDisplacement(TreePath path)
+    {
+        long latest = 0;
+        for (; !path.IsEmpty; path = path.Parent)
+        {
+            if (_dirty.TryGetValue(path, out DirtyPath? entry) && entry.IsDisplaced)
+            {
+                latest = Math.Max(latest, entry.DisplacedAt);
+            }
+        }
+
+        return latest;
+    }
+
+    private void RetireIfClean(DirtyPath entry)
+    {
+        if (entry is { IsRetired: false, PendingMoves: 0, NeedsScan: false } && entry.ChangedAt <= entry.SyncedAt)
+        {
+            entry.IsRetired = true;
+            _dirty.Remove(entry.Path);
+        }
+    }
+
+    private void ReleaseDeferred(bool isForced)
+    {
+        if (!_hasDeferred)
+        {
+            return;
+        }
+
+        DirtyPath[] deferred = [.. _dirty.Values.Where(static entry => entry.DeferredSince is not null)];
+        _hasDeferred =
+            !isForced
+            && deferred.Length > 0
+            && _context.Time.GetElapsedTime(deferred.Max(static entry => entry.DeferredSince!.Value)) < DeletionPause
+            && _context.Time.GetElapsedTime(deferred.Min(static entry => entry.DeferredSince!.Value))
+                < DeletionDelayMax;
+        if (!_hasDeferred)
+        {
+            Array.ForEach(deferred, entry => MarkDeleted(entry.Path));
+        }
+    }
+}

@@ -1,0 +1,332 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Replicates the directories of the machine that runs the application, for one run.</summary>
+/// <remarks>
+/// This class has no thread or timer. Its owner calls <see cref="Poll"/> regularly, and <see cref="WorkAsync"/> after a
+/// poll or <see cref="Wake"/> asks for it. Calls of the asynchronous methods other than the barrier must not overlap
+/// (docs/internals/directories.md).
+/// </remarks>
+internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
+{
+    private const int PendingSampleMax = 1000;
+
+    private static readonly TimeSpan BusyPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StreamPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SweepPause = TimeSpan.FromMinutes(10);
+
+    private readonly Lock _gate = new();
+    private readonly SyncContext _context;
+    private readonly ChangeTracker _tracker;
+    private readonly SyncRound _round;
+    private TaskCompletionSource<string?>? _nextBarrier;
+    private string? _stopReason;
+    private volatile string? _problem;
+    private volatile bool _hasBacklog;
+    private volatile bool _isRoundDue;
+    private long _lastBarrier;
+    private long _lastRound;
+    private long _lastStream;
+    private long _lastSweep;
+
+    /// <summary>Starts tracking the roots, whose directories the tree must have or get from an import.</summary>
+    internal DirectorySync(SyncContext context, PageRun run)
+    {
+        _context = context;
+        _tracker = new ChangeTracker(context);
+        _round = new SyncRound(context, _tracker, run);
+        _lastSweep = _lastRound = _lastBarrier = context.Time.GetTimestamp();
+    }
+
+    /// <summary>Called when a commit is waiting for <see cref="WorkAsync"/>.</summary>
+    internal Action? Wake { get; set; }
+
+    /// <summary>Called once if a root was deleted, moved or replaced. Nothing is replicated afterwards.</summary>
+    internal Action<TreePath>? Replaced { get; set; }
+
+    /// <summary>Why the last round failed, and what to do. Null if it succeeded.</summary>
+    internal string? Problem => _problem;
+
+    /// <inheritdoc cref="ChangeTracker.HasUnwatched"/>
+    internal bool HasUnwatched => _tracker.HasUnwatched;
+
+    /// <inheritdoc cref="ChangeTracker.SettledNs"/>
+    internal long SettledNs => _tracker.SettledNs;
+
+    /// <inheritdoc cref="SyncRound.Skipped"/>
+    internal IReadOnlyList<TreePath> Skipped => _round.Skipped;
+
+    /// <inheritdoc cref="SyncRound.SentBytes"/>
+    internal long SentBytes => _round.SentBytes;
+
+    public void Dispose()
+    {
+        Stop("The run has ended.");
+        _tracker.Dispose();
+    }
+
+    /// <inheritdoc/>
+    public void Add(FileHint hint, int process, TreePath path)
+    {
+        if (path.IsValid && !path.IsRoot && _context.Roots.Contains(path.Root))
+        {
+            _tracker.AddHint(hint, process, path);
+        }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<string?> WaitAsync(CancellationToken cancellation)
+    {
+        Volatile.Write(ref _lastBarrier, _context.Time.GetTimestamp());
+        if (CheckRoots() is null && (Planted.BarrierSkipped || _tracker.IsSettled()))
+        {
+            return default;
+        }
+
+        Task<string?> barrier;
+        lock (_gate)
+        {
+            if (_stopReason is not null)
+            {
+                return new ValueTask<string?>(_stopReason);
+            }
+
+            // A round that is under way may have taken its cut before this commit, so wait for the next one.
+            barrier = (_nextBarrier ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+
+        Wake?.Invoke();
+        return new ValueTask<string?>(barrier.WaitAsync(cancellation));
+    }
+
+    /// <summary>Empties the event queue, and returns whether <see cref="WorkAsync"/> is needed. Thread-safe.</summary>
+    internal bool Poll()
+    {
+        if (CheckRoots() is not null)
+        {
+            return false;
+        }
+
+        bool isDue = _tracker.Poll() || _hasBacklog;
+        bool isPauseOver = _context.Time.GetElapsedTime(Volatile.Read(ref _lastRound)) >= RetryPause;
+        _isRoundDue = _problem is null ? isDue || (isPauseOver && _tracker.HasUnwatched) : isPauseOver;
+        return _isRoundDue || _round.Scanner.IsSweeping || IsSweepDue();
+    }
+
+    /// <summary>Runs a round if one is due, and then a bounded amount of background work.</summary>
+    internal async Task WorkAsync(CancellationToken cancellation)
+    {
+        bool isDue = _isRoundDue;
+        _isRoundDue = false;
+        if (Volatile.Read(ref _nextBarrier) is null && !isDue)
+        {
+            Sweep();
+            return;
+        }
+
+        if (await RunRoundAsync(includesOpen: false, cancellation) is null && _round.HasOpenFiles)
+        {
+            // Open files are sent at the pace of background rounds, however often commits need a round.
+            if (!isDue && _context.Time.GetElapsedTime(_lastStream) < StreamPause)
+            {
+                _hasBacklog = true;
+                return;
+            }
+
+            // Commits share the log with the slices, so those are small while commits are arriving.
+            _lastStream = _context.Time.GetTimestamp();
+            bool isBusy = _context.Time.GetElapsedTime(Volatile.Read(ref _lastBarrier)) < BusyPeriod;
+            (_hasBacklog, _problem) = await _round.StreamAsync(
+                isBusy ? _context.SmallFileBytes / 4 : _context.SmallFileBytes * 4,
+                () => Volatile.Read(ref _nextBarrier) is not null,
+                cancellation
+            );
+        }
+    }
+
+    /// <summary>Sends all changes, including outside deletions. The application must not be running.</summary>
+    /// <returns>Null on success, or the reason for the failure.</returns>
+    internal Task<string?> FlushAsync(CancellationToken cancellation)
+    {
+        _tracker.ReleaseDeletions();
+        return RunRoundAsync(includesOpen: true, cancellation);
+    }
+
+    /// <summary>Watches and scans the roots, before the application starts. No mirror may be running.</summary>
+    /// <returns>Null on success, or the reason for the failure.</returns>
+    internal Task<string?> BeginAsync(CancellationToken cancellation)
+    {
+        _context.Manifest.BeginRun(_context.NowNs);
+        return FlushAsync(cancellation);
+    }
+
+    /// <summary>Ends the run, after all of its processes have exited.</summary>
+    /// <param name="mayFlush">
+    /// Whether to send the remaining changes. False if the run is over, or if files were replaced from outside.
+    /// </param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <returns>The reason why sending failed, or null.</returns>
+    internal async Task<string?> EndAsync(bool mayFlush, CancellationToken cancellation)
+    {
+        bool isComplete = false;
+        try
+        {
+            string? failure = mayFlush ? await FlushAsync(cancellation) : null;
+            isComplete = mayFlush && failure is null;
+            return failure;
+        }
+        finally
+        {
+            Dispose();
+            _context.Manifest.EndRun(_context.NowNs, isComplete);
+        }
+    }
+
+    /// <summary>Creates or completes roots in the tree from this machine's directories.</summary>
+    /// <param name="context">The roots to import.</param>
+    /// <param name="run">The run.</param>
+    /// <param name="moves">Databases that were roots of their own, with their paths in the new roots.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <exception cref="IOException">The import failed, and the roots remain incomplete.</exception>
+    internal static async Task ImportAsync(
+        SyncContext context,
+        PageRun run,
+        IEnumerable<(TreePath From, TreePath To)> moves,
+        CancellationToken cancellation
+    )
+    {
+        var sender = new BatchSender(run, context);
+        try
+        {
+            await MarkRootsAsync(isIncomplete: true);
+            foreach ((TreePath from, TreePath to) in moves)
+            {
+                await sender.AddParentsAsync(to);
+                await sender.AddMoveAsync(from, to);
+                await sender.FlushAsync();
+            }
+
+            using var sync = new DirectorySync(context, run);
+            if (await sync.FlushAsync(cancellation) is { } failure)
+            {
+                throw new IOException(failure);
+            }
+
+            await MarkRootsAsync(isIncomplete: false);
+        }
+        catch (BatchRefusedException refused)
+        {
+            throw new IOException(
+                $"Could not import {context.Local.Describe(refused.Path)}. {refused.Message}",
+                refused
+            );
+        }
+
+        async Task MarkRootsAsync(bool isIncomplete)
+        {
+            foreach (TreePath root in context.Roots)
+            {
+                await sender.AddDirectoryAsync(root, context.Local.Stat(root).Attributes, isIncomplete);
+            }
+
+            await sender.FlushAsync();
+        }
+    }
+
+    /// <summary>Estimates the size of the changes that the tree doesn't have yet. Thread-safe.</summary>
+    internal long CountPendingBytes() =>
+        _tracker
+            .ListDirty(PendingSampleMax)
+            .Sum(path =>
+            {
+                try
+                {
+                    LocalStatus status = _context.Local.Stat(path);
+                    _context.Tree.TryFind(path, out TreeEntry entry);
+                    return status.Kind != LocalKind.File || entry.Kind == TreeEntryKind.Database ? 0
+                        : status.Size > entry.Size ? status.Size - entry.Size
+                        : status.Attributes.ModifiedNs == entry.Attributes.ModifiedNs ? 0
+                        : status.Size;
+                }
+                catch (IOException)
+                {
+                    return 0;
+                }
+            });
+
+    /// <summary>Fails all present and future barriers that need a round.</summary>
+    /// <returns>False if replication had stopped already.</returns>
+    internal bool Stop(string reason)
+    {
+        lock (_gate)
+        {
+            bool isFirst = _stopReason is null;
+            _stopReason ??= reason;
+            _nextBarrier?.TrySetResult(_stopReason);
+            _nextBarrier = null;
+            return isFirst;
+        }
+    }
+
+    private async Task<string?> RunRoundAsync(bool includesOpen, CancellationToken cancellation)
+    {
+        TaskCompletionSource<string?>? barrier;
+        lock (_gate)
+        {
+            (barrier, _nextBarrier) = (_nextBarrier, null);
+        }
+
+        string? failure = "The run has ended.";
+        try
+        {
+            _hasBacklog = false;
+            failure = CheckRoots() ?? await _round.RunAsync(includesOpen, cancellation);
+            _problem = _round.IsRunOver ? null : failure;
+            if (_round.IsRunOver)
+            {
+                Stop(failure!);
+            }
+
+            return failure;
+        }
+        finally
+        {
+            Volatile.Write(ref _lastRound, _context.Time.GetTimestamp());
+            barrier?.TrySetResult(failure);
+        }
+    }
+
+    // Returns why replication has stopped, or null.
+    private string? CheckRoots()
+    {
+        for (int i = 0; i < _context.Roots.Count && Volatile.Read(ref _stopReason) is null; i++)
+        {
+            TreePath root = _context.Roots[i];
+            if (
+                _context.Local.IsReplaced(root)
+                && Stop($"{_context.Local.Describe(root)} was deleted or replaced while the application was running.")
+            )
+            {
+                Replaced?.Invoke(root);
+            }
+        }
+
+        return Volatile.Read(ref _stopReason);
+    }
+
+    private bool IsSweepDue() => _context.Time.GetElapsedTime(Volatile.Read(ref _lastSweep)) >= SweepPause;
+
+    private void Sweep()
+    {
+        if (!_round.Scanner.IsSweeping && IsSweepDue())
+        {
+            _round.Scanner.BeginSweep();
+        }
+
+        if (_round.Scanner.IsSweeping)
+        {
+            _round.Scanner.Sweep();
+            Volatile.Write(ref _lastSweep, _context.Time.GetTimestamp());
+        }
+    }
+}

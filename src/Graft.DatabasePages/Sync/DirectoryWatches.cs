@@ -1,0 +1,88 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Maps watches to the paths that their directories have as of the last processed event.</summary>
+internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
+{
+    private readonly Dictionary<int, TreePath> _paths = [];
+
+    // The topmost directories for which no watch was available. Nothing below them is watched either, because the
+    // rename of a watched directory would go unnoticed there.
+    private readonly HashSet<TreePath> _unwatched = [];
+
+    internal bool HasUnwatched => _unwatched.Count > 0;
+
+    public void Dispose() => watcher.Dispose();
+
+    internal void Drain(List<FileEvent> events) => watcher.Drain(events);
+
+    /// <summary>Adds a watch, whose events are ignored until <see cref="Bind"/>.</summary>
+    internal int Watch(TreePath directory) => IsUnwatched(directory) ? IFileWatcher.Missing : watcher.Watch(directory);
+
+    internal void Bind(int watch, TreePath directory)
+    {
+        if (watch >= 0)
+        {
+            _paths[watch] = directory;
+        }
+        else if (watch == IFileWatcher.LimitReached)
+        {
+            _unwatched.Add(directory);
+        }
+    }
+
+    internal bool IsUnwatched(TreePath path)
+    {
+        for (; HasUnwatched && !path.IsEmpty; path = path.Parent)
+        {
+            if (_unwatched.Contains(path))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the directories that must be scanned again, which also retries their watches.</summary>
+    internal TreePath[] TakeUnwatched()
+    {
+        TreePath[] directories = [.. _unwatched];
+        _unwatched.Clear();
+        return directories;
+    }
+
+    internal TreePath? PathOf(in FileEvent change) =>
+        !_paths.TryGetValue(change.Watch, out TreePath directory) ? null
+        : change.Name.Length == 0 ? directory
+        : directory.Child(change.Name);
+
+    internal void Forget(int watch) => _paths.Remove(watch);
+
+    internal void ForgetAll()
+    {
+        _paths.Clear();
+        _unwatched.Clear();
+    }
+
+    /// <summary>Removes the watches of a directory that has left the path, and of everything inside it.</summary>
+    internal void Remove(TreePath directory)
+    {
+        foreach ((int watch, TreePath path) in _paths)
+        {
+            if (path.IsAtOrBelow(directory))
+            {
+                _paths.Remove(watch);
+                watcher.Unwatch(watch);
+            }
+        }
+    }
+
+    internal void Move(TreePath from, TreePath to)
+    {
+        Remove(to);
+        foreach ((int watch, TreePath path) in _paths.Where(pair => pair.Value.IsAtOrBelow(from)).ToArray())
+        {
+            _paths[watch] = path.Moved(from, to);
+        }
+    }
+}

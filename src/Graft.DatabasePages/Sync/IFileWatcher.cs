@@ -1,0 +1,44 @@
+namespace Graft.DatabasePages;
+
+/// <summary>A queue of changes to watched directories, with the semantics of inotify(7). Not thread-safe.</summary>
+internal interface IFileWatcher : IDisposable
+{
+    /// <summary>The result of <see cref="Watch"/> if the path isn't a directory.</summary>
+    const int Missing = -1;
+
+    /// <summary>The result of <see cref="Watch"/> if the limit on watches has been reached.</summary>
+    const int LimitReached = -2;
+
+    /// <summary>Watches a directory, and returns the watch's number. A directory keeps its number when moved.</summary>
+    int Watch(TreePath directory);
+
+    void Unwatch(int watch);
+
+    /// <summary>Appends the events of all file operations that have returned.</summary>
+    void Drain(List<FileEvent> events);
+}
+
+/// <summary>A change in a watched directory.</summary>
+/// <param name="Kind">The kind of change.</param>
+/// <param name="Watch">The directory's watch.</param>
+/// <param name="Name">The name in the directory, or empty for the directory itself.</param>
+/// <param name="IsDirectory">Whether the name refers to a directory.</param>
+/// <param name="Cookie">The same number for both halves of a rename.</param>
+internal readonly record struct FileEvent(FileEventKind Kind, int Watch, byte[] Name, bool IsDirectory, uint Cookie);
+
+internal enum FileEventKind : byte
+{
+    Created,
+    Modified,
+
+    /// <summary>The last reference to a writable descriptor was closed.</summary>
+    Closed,
+    AttributesChanged,
+    Deleted,
+    MovedFrom,
+    MovedTo,
+    WatchRemoved,
+
+    /// <summary>The queue was full, and events were lost.</summary>
+    Overflow,
+}

@@ -1,0 +1,43 @@
+namespace Graft.DatabasePages;
+
+/// <summary>The parts that the active machine's replication and the standby's mirror share.</summary>
+/// <param name="Roots">The names of the replicated directories.</param>
+/// <param name="Local">The directories on this machine.</param>
+/// <param name="Tree">This node's replica.</param>
+/// <param name="Manifest">The local files that are known to be replicated.</param>
+/// <param name="IsExcluded">
+/// Returns whether a path is neither replicated nor changed locally, given whether the path is a directory.
+/// </param>
+/// <param name="Time">The clock, which must agree with the file system's timestamps.</param>
+internal sealed record SyncContext(
+    IReadOnlyList<TreePath> Roots,
+    ILocalTree Local,
+    ITreeReader Tree,
+    FileManifest Manifest,
+    Func<TreePath, bool, bool> IsExcluded,
+    TimeProvider Time
+)
+{
+    internal const long NsPerSecond = 1_000_000_000;
+
+    /// <summary>How far a file's timestamps can lag behind the clock. Some file systems store whole seconds.</summary>
+    internal const long TimestampErrorNs = 2 * NsPerSecond;
+
+    /// <summary>The size above which a file is streamed while it is open, and patched in place by the mirror.</summary>
+    internal int SmallFileBytes { get; init; } = 1 << 20;
+
+    /// <summary>
+    /// Deletes a local file that was a database, with its sidecars, if the contents were replicated. The manifest
+    /// doesn't know such files.
+    /// </summary>
+    internal Action<TreePath>? DeleteFormerDatabase { get; init; }
+
+    /// <summary>The time in nanoseconds since the Unix epoch.</summary>
+    internal long NowNs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
+
+    /// <summary>Returns whether the replica has a local file's contents and mode, judging by metadata alone.</summary>
+    internal bool IsUnchanged(TreePath path, in LocalStatus status) =>
+        Tree.TryFind(path, out TreeEntry entry)
+        && Manifest.IsCurrent(path, status, entry)
+        && (status.Kind == LocalKind.Link || entry.Attributes.Mode == status.Attributes.Mode);
+}

@@ -1,0 +1,35 @@
+using Graft.Swarm;
+using Graft.Testing;
+
+namespace Graft.DatabasePages.Tests.Simulated;
+
+/// <summary>Seeded simulation of a replicated directory on a model of the file system.</summary>
+public sealed class FileWorldTests
+{
+    [Fact]
+    public async Task Commits_follow_their_files_and_no_unreplicated_file_is_lost()
+    {
+        int seeds = TestTier.Size(1, 40, 1000);
+        long commits = 0;
+
+        // Each of the first seeds has found a bug.
+        foreach (int seed in (int[])[11, 69, 187, 205, .. Enumerable.Range(1, seeds)])
+        {
+            var world = new FileWorld((ulong)seed);
+            Exception? failure = await Record.ExceptionAsync(world.RunAsync);
+            Assert.True(failure is null, $"seed {seed}\n{world.Options}\n{failure}");
+            commits += world.Commits;
+        }
+
+        Assert.True(commits > 20 * seeds, $"{commits} commits");
+    }
+
+    [Fact]
+    public void Each_planted_bug_of_the_directories_changes_some_line()
+    {
+        var planting = new PlantedBugs(typeof(Planted), "Graft.DatabasePages");
+
+        Assert.NotEmpty(planting.Listed);
+        Assert.Equal(planting.Listed.Order(StringComparer.Ordinal), planting.Used.Order(StringComparer.Ordinal));
+    }
+}

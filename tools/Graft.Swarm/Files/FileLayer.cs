@@ -1,0 +1,52 @@
+using System.Globalization;
+
+namespace Graft.Swarm;
+
+/// <summary>The replicated directories of <c>graft run</c> on a model of Linux's file system and inotify.</summary>
+internal sealed class FileLayer : SeedLayer
+{
+    private long _steps;
+    private long _commits;
+
+    internal override string EventName => "steps";
+
+    internal override string TraceName => "steps (step, event)";
+
+    internal override long Events => _steps;
+
+    internal override string Simulated => string.Create(CultureInfo.InvariantCulture, $"{_commits} commits");
+
+    internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
+    {
+        var world = new FileWorld(seed, trace);
+        Task run = world.RunAsync();
+        Exception? failure = run.IsCompleted
+            ? run.Exception?.InnerException
+            : new InvalidOperationException("The simulation has left its thread.");
+        return new SeedOutcome(seed, world.Options, world.Digest, failure?.Message, failure?.StackTrace, () =>
+            (_steps, _commits) = (_steps + world.Steps, _commits + world.Commits)
+        );
+    }
+
+    internal override string ReplayCommand(ulong seed) =>
+        $"./swarm {PlantedBug.Property}--layer files --seeds 1 --from {seed} --trace";
+
+    internal override void PrintSums(long seeds, double seconds) =>
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_steps} steps, {_commits} commits confirmed; {seconds:0.0} s"
+            )
+        );
+
+    internal override Dictionary<string, object> Summarize(ulong from, long seeds, double seconds, object failures) =>
+        new(StringComparer.Ordinal)
+        {
+            ["from"] = from,
+            ["seeds"] = seeds,
+            ["events"] = _steps,
+            ["commits"] = _commits,
+            ["seconds"] = seconds,
+            ["failures"] = failures,
+        };
+}

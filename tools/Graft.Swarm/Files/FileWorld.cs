@@ -1,0 +1,424 @@
+using System.IO.Hashing;
+using System.Text;
+using Graft.Consensus;
+using Graft.DatabasePages;
+using Graft.Storage;
+
+namespace Graft.Swarm;
+
+/// <summary>
+/// Simulates a replicated directory on two machines that take turns running an application. The tracker, the rounds,
+/// the mirror, the manifest and the tree are the real ones.
+/// </summary>
+/// <remarks>
+/// The application acts between any two of Graft's calls. Runs end cleanly or by a crash, disks fill up, and an
+/// operator edits files on the standby (docs/internals/simulation.md).
+/// </remarks>
+internal sealed class FileWorld
+{
+    private const int Runs = 4;
+    private const int CallsMax = 200_000;
+
+    private static readonly TreePath Root = TreePath.Of(ModelFileSystem.RootName);
+
+    private readonly SeededRandom _random;
+    private readonly Action<string>? _trace;
+    private readonly ModelClock _clock = new();
+    private readonly XxHash3 _digest = new();
+    private readonly Machine[] _machines;
+    private readonly int _interleaving;
+    private readonly int _refusals;
+
+    // The contents that the tree has ever had.
+    private readonly HashSet<ulong> _replicated = [];
+    private readonly List<byte[]> _settings = [];
+
+    // The files that confirmed commits depend on.
+    private readonly Dictionary<ModelInode, FileDependency> _confirmed = [];
+    private LocalPageLog _log = null!;
+    private ActiveRun? _run;
+    private int _commandsUntilCrash = int.MaxValue;
+    private int _calls;
+    private bool _isDelivering;
+
+    internal FileWorld(ulong seed, Action<string>? trace = null)
+    {
+        (_random, _trace) = (new SeededRandom(seed), trace);
+        _interleaving = _random.Next(0, 2) * 60;
+        _refusals = _random.Chance(250) ? 40 : 0;
+        int queue = _random.Chance(200) ? _random.Next(4, 20) : int.MaxValue;
+        int watches = _random.Chance(100) ? _random.Next(0, 3) : int.MaxValue;
+        _machines = [new Machine(Create()), new Machine(Create())];
+        Options = $"interleaving {_interleaving}, refusals {_refusals}, queue {queue}, watches {watches}";
+
+        ModelFileSystem Create() => new(_clock) { QueueLimit = queue, WatchLimit = watches };
+    }
+
+    internal string Options { get; }
+
+    internal ulong Digest => _digest.GetCurrentHashAsUInt64();
+
+    internal long Steps { get; private set; }
+
+    /// <summary>The number of commits that passed their barrier.</summary>
+    internal long Commits { get; private set; }
+
+    /// <summary>Runs the simulation, which never leaves the calling thread.</summary>
+    /// <exception cref="InvalidOperationException">An invariant was violated.</exception>
+    internal async Task RunAsync()
+    {
+        await using LocalPageLog log = await LocalPageLog.OpenAsync(_clock);
+        (_log, log.CommandBytesMax, log.Applying, log.Applied) = (log, 24 << 10, OnApplying, OnApplied);
+        Array.ForEach(_machines, Boot);
+        for (int run = 0; run < Runs; run++)
+        {
+            int active = run == 0 ? 0 : _random.Next(0, 1);
+            await RunOnceAsync(_machines[active], _machines[1 - active]);
+        }
+
+        Array.ForEach(_machines, machine => Mirror(machine, isFull: true));
+    }
+
+    private void Note(string what)
+    {
+        Steps++;
+        _digest.Append(Encoding.UTF8.GetBytes(what));
+        _trace?.Invoke($"{Steps, 6} {what}");
+    }
+
+    private void Boot(Machine machine)
+    {
+        machine.Context?.Manifest.Dispose();
+        machine.Context = new SyncContext(
+            [Root],
+            machine.Files,
+            _log.Machine.Tree,
+            new FileManifest(machine.Disk),
+            static (_, _) => false,
+            _clock
+        )
+        {
+            SmallFileBytes = 16 << 10,
+        };
+        machine.Mirror = new TreeMirror(machine.Context);
+    }
+
+    private async Task RunOnceAsync(Machine active, Machine standby)
+    {
+        Note($"run on machine {Array.IndexOf(_machines, active)}");
+        PageRun run = await _log.BeginRunAsync();
+        if (!TreeMirror.IsComplete(_log.Machine.Tree, Root))
+        {
+            var installer = new ModelApplication(active.Files, _random, Note) { SettingsVersions = _settings };
+            for (int steps = _random.Next(0, 40); steps > 0; steps--)
+            {
+                installer.Step();
+            }
+
+            installer.Exit();
+            await DirectorySync.ImportAsync(active.Context!, run, [], CancellationToken.None);
+        }
+
+        Mirror(active, isFull: true);
+        using var sync = new DirectorySync(active.Context!, run);
+        ModelCheck.True(await sync.BeginAsync(CancellationToken.None) is null, "a run must begin");
+        var application = new ModelApplication(active.Files, _random, Note) { SettingsVersions = _settings };
+        _run = new ActiveRun(active, sync, application);
+        _commandsUntilCrash = _random.Chance(400) ? _random.Next(1, 60) : int.MaxValue;
+        active.Files.Interleave = Interleave;
+        for (int turns = _random.Next(10, 60); turns > 0 && _commandsUntilCrash > 0; turns--)
+        {
+            await TurnAsync(_run, standby);
+        }
+
+        (active.Files.Interleave, _run) = (null, null);
+        _confirmed.Clear();
+        application.Exit();
+        bool isClean = _commandsUntilCrash == int.MaxValue;
+        _commandsUntilCrash = int.MaxValue;
+        Note(isClean ? "stop" : "crash");
+        if (!isClean && _random.Chance(500))
+        {
+            active.Context!.Manifest.Heartbeat(active.Context.NowNs);
+            Boot(active);
+            return;
+        }
+
+        ModelCheck.True(await sync.EndAsync(isClean, CancellationToken.None) is null, "the last round must succeed");
+        active.Mirror = new TreeMirror(active.Context!);
+        if (isClean)
+        {
+            CheckEqual(active, "after a clean stop, the tree must equal the directory");
+        }
+    }
+
+    private async Task TurnAsync(ActiveRun run, Machine standby)
+    {
+        for (int steps = _random.Next(0, 8); steps > 0; steps--)
+        {
+            run.Application.Step();
+            _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
+        }
+
+        run.Application.MayRename = run.Machine.Files.WatchLimit == int.MaxValue;
+        Deliver();
+        _clock.Advance(
+            TimeSpan.FromMilliseconds(
+                _random.Chance(20) ? 3000
+                : _random.Chance(300) ? 210
+                : 0
+            )
+        );
+        Array.ForEach(_machines, static machine => machine.Context!.Manifest.Heartbeat(machine.Context.NowNs));
+        for (bool isDue = run.Sync.Poll(); isDue || run.Waiting is not null; isDue = false)
+        {
+            Note("work");
+            await run.Sync.WorkAsync(CancellationToken.None);
+            Deliver();
+        }
+
+        run.Application.MayRename = true;
+        if (_random.Chance(100))
+        {
+            Mirror(standby, isFull: false);
+        }
+        else if (_random.Chance(30))
+        {
+            run.Machine.Context!.Manifest.Checkpoint(run.Sync.SettledNs, static () => { });
+            standby.Context!.Manifest.Checkpoint(
+                standby.Context.NowNs - SyncContext.TimestampErrorNs,
+                static () => { }
+            );
+        }
+        else if (
+            _random.Chance(15)
+            && standby.Files.Root.Walk().LastOrDefault(static each => each.Kind == LocalKind.File) is { } file
+        )
+        {
+            Note($"an operator edits {file.Path} on the standby");
+            standby.Files.Write(file, [.. file.Data, .. BitConverter.GetBytes(_random.NextUInt64())]);
+            standby.IsEdited = true;
+        }
+    }
+
+    private void Interleave(bool isLocked)
+    {
+        ModelCheck.True(++_calls < CallsMax, "every round must end");
+        if (_random.Chance(_interleaving))
+        {
+            _run!.Application.Step();
+            _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
+        }
+
+        if (!isLocked && _random.Chance(500))
+        {
+            Deliver();
+        }
+    }
+
+    // Processes the supervisor's messages. One database has one commit at a time, so later ones wait behind it.
+    private void Deliver()
+    {
+        if (_run is not { } run || _isDelivering)
+        {
+            return;
+        }
+
+        _isDelivering = true;
+        while (
+            Decide(run)
+            && run.Application.Messages.TryDequeue(out (FileHint Hint, string Path, FileDependency[]? Commit) message)
+        )
+        {
+            if (message.Commit is { } files)
+            {
+                Note("barrier");
+                run.Waiting = (run.Sync.WaitAsync(CancellationToken.None).AsTask(), files);
+            }
+            else
+            {
+                Note($"hint {message.Hint} {message.Path}");
+                run.Sync.Add(message.Hint, 100, TreePath.Of(message.Path));
+            }
+        }
+
+        _isDelivering = false;
+    }
+
+    // Returns false while a commit is waiting.
+    private bool Decide(ActiveRun run)
+    {
+        if (run.Waiting is not ({ IsCompleted: true } barrier, var files))
+        {
+            return run.Waiting is null;
+        }
+
+        run.Waiting = null;
+#pragma warning disable VSTHRD002 // The task has completed.
+        string? failure = barrier.Result;
+#pragma warning restore VSTHRD002
+        Note(failure ?? "confirmed");
+        if (failure is not null)
+        {
+            ModelCheck.True(
+                _refusals > 0 || _commandsUntilCrash <= 0,
+                $"a barrier must not fail without a fault: {failure}"
+            );
+            return true;
+        }
+
+        Commits++;
+        foreach (FileDependency file in files)
+        {
+            ModelCheck.True(file.IsIn(_log), $"a commit must follow the files that it depends on: {file}");
+            _confirmed[file.File] = file;
+        }
+
+        return true;
+    }
+
+    private void OnApplying(ReadOnlyMemory<byte> command)
+    {
+        if (_run is null)
+        {
+            return;
+        }
+
+        // A commit whose barrier has passed may be the next entry in the log.
+        Decide(_run);
+        Interleave(isLocked: false);
+        if (--_commandsUntilCrash is < 0 || (_commandsUntilCrash == 0 && _random.Chance(500)))
+        {
+            throw new RejectedException(RejectReason.NotLeader, "This node is not the leader.");
+        }
+
+        _commandsUntilCrash += _commandsUntilCrash == int.MaxValue - 1 ? 1 : 0;
+        if (_random.Chance(_refusals))
+        {
+            Note("refused");
+            _run.HasRefusal = true;
+            throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
+        }
+    }
+
+    private void OnApplied()
+    {
+        (string Path, TreeEntry Entry)[] entries = [.. ListTree(Root)];
+        Note($"applied: {string.Join(' ', entries.Select(static each => $"{each.Path}:{each.Entry.Size}"))}");
+        _replicated.UnionWith(entries.Select(each => XxHash3.HashToUInt64(_log.Read(each.Path))));
+        ModelCheck.True(
+            _log.Read($"{Root}/{ModelApplication.Settings}") is not { } settings
+                || _settings.Exists(version => version.AsSpan().SequenceEqual(settings)),
+            "a file that is replaced by renames must never be incomplete"
+        );
+        if (_run is not { } run)
+        {
+            return;
+        }
+
+        // If Graft doesn't learn where a file went, it orders the changes by a heuristic until the round ends.
+        ModelFileSystem files = run.Machine.Files;
+        bool isBlind = files.HasLostEvents || files.WatchLimit < int.MaxValue || run.HasRefusal;
+        foreach (FileDependency file in _confirmed.Values.Where(file => !isBlind || !file.IsRenamed))
+        {
+            ModelCheck.True(file.IsIn(_log), $"the files of a confirmed commit must stay in the tree: {file}");
+        }
+
+        if (_commandsUntilCrash == 0)
+        {
+            throw new RejectedException(RejectReason.NotLeader, "The outcome was lost with the leadership.");
+        }
+    }
+
+    private void Mirror(Machine machine, bool isFull)
+    {
+        Note($"mirror on machine {Array.IndexOf(_machines, machine)}");
+        byte[][] unreplicated =
+        [
+            .. machine
+                .Files.Root.Walk()
+                .Select(static inode => inode.Data)
+                .Where(data => data.Length > 0 && !_replicated.Contains(XxHash3.HashToUInt64(data))),
+        ];
+        if (isFull)
+        {
+            machine.Mirror!.CompareAll(CancellationToken.None);
+        }
+        else
+        {
+            machine.Mirror!.Update(CancellationToken.None);
+        }
+
+        byte[][] kept =
+        [
+            .. machine
+                .Files.Root.Walk()
+                .Concat(machine.Files.Aside.Select(static each => each.File))
+                .Select(static inode => inode.Data),
+        ];
+        ModelCheck.True(
+            Array.TrueForAll(unreplicated, kept.Contains),
+            "a file that was never replicated must not be lost"
+        );
+        ModelCheck.True(
+            machine.IsEdited || machine.Files.Aside.TrueForAll(static each => each.IsUnconfirmed),
+            "only an outside change may raise an alert"
+        );
+        if (isFull || !machine.IsEdited)
+        {
+            CheckEqual(machine, "the mirror must equal the tree");
+        }
+    }
+
+    private void CheckEqual(Machine machine, string rule)
+    {
+        string[] local =
+        [
+            .. machine
+                .Files.Root.Walk()
+                .Select(static inode => Describe(inode.Path, $"{inode.Kind}", inode.Attributes, inode.Data)),
+        ];
+        string[] tree =
+        [
+            .. ListTree(Root)
+                .Select(each => Describe(each.Path, $"{each.Entry.Kind}", each.Entry.Attributes, _log.Read(each.Path))),
+        ];
+        ModelCheck.True(
+            local.SequenceEqual(tree, StringComparer.Ordinal),
+            $"{rule}: local {string.Join(", ", local.Except(tree, StringComparer.Ordinal))}; tree "
+                + string.Join(", ", tree.Except(local, StringComparer.Ordinal))
+        );
+
+        static string Describe(string path, string kind, EntryAttributes attributes, byte[]? data) =>
+            $"{path} {kind} {attributes.Mode} {attributes.ModifiedNs} {XxHash3.HashToUInt64(data):x}";
+    }
+
+    private IEnumerable<(string Path, TreeEntry Entry)> ListTree(TreePath path) =>
+        _log.Machine.Tree.TryFind(path, out TreeEntry entry)
+            ? _log
+                .Machine.Tree.List(path)
+                .SelectMany(child => ListTree(path.Child(child.Name)))
+                .Prepend((path.ToString(), entry))
+            : [];
+
+    private sealed class Machine(ModelFileSystem files)
+    {
+        internal ModelFileSystem Files => files;
+
+        internal MemoryDisk Disk { get; } = new();
+
+        internal SyncContext? Context { get; set; }
+
+        internal TreeMirror? Mirror { get; set; }
+
+        internal bool IsEdited { get; set; }
+    }
+
+    private sealed record ActiveRun(Machine Machine, DirectorySync Sync, ModelApplication Application)
+    {
+        /// <summary>The commit that is waiting for its barrier.</summary>
+        internal (Task<string?> Barrier, FileDependency[] Files)? Waiting { get; set; }
+
+        internal bool HasRefusal { get; set; }
+    }
+}

@@ -1,0 +1,74 @@
+using Graft.Consensus;
+using Graft.DatabasePages;
+using Graft.Storage;
+
+namespace Graft.Swarm;
+
+/// <summary>A page group without a cluster: each command is applied at once to a replica in memory.</summary>
+internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
+{
+    private readonly PageLog _log;
+    private ulong _index;
+
+    private LocalPageLog(TimeProvider time)
+    {
+        Machine = new PageStateMachine(
+            new PageOptions
+            {
+                Directory = "/",
+                Disk = new MemoryDisk(),
+                Inline = true,
+            },
+            time
+        );
+        _log = new PageLog(this, time);
+    }
+
+    public int CommandBytesMax { get; set; } = 1 << 20;
+
+    public bool IsLeader => false;
+
+    internal PageStateMachine Machine { get; }
+
+    /// <summary>Called with each command before it is applied. May throw what a node would.</summary>
+    internal Action<ReadOnlyMemory<byte>>? Applying { get; set; }
+
+    /// <summary>Called after each command is applied. May throw what a node would.</summary>
+    internal Action? Applied { get; set; }
+
+    internal static async Task<LocalPageLog> OpenAsync(TimeProvider time)
+    {
+        var log = new LocalPageLog(time);
+        await log.Machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
+        await log._log.SwitchAsync(CancellationToken.None);
+        return log;
+    }
+
+    public ValueTask DisposeAsync() => Machine.DisposeAsync();
+
+    public async ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
+    {
+        Applying?.Invoke(command);
+        var index = new LogIndex(++_index);
+        var batch = new CommandBatch();
+        batch.Add(command, new AppliedAt(index, DateTimeOffset.UnixEpoch, 0));
+        await Machine.ApplyAsync(batch);
+        await Machine.CommitAsync(new StateCommit(new EntryId(new Term(1), index), [], ReplacesRows: false));
+        Applied?.Invoke();
+        return new WriteResult(index, batch.AnswerAt(0));
+    }
+
+    public ValueTask<WriteResult> ForwardAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        WriteAsync(command, cancellation);
+
+    internal ValueTask<PageRun> BeginRunAsync() => _log.BeginRunAsync(CancellationToken.None);
+
+    /// <summary>Returns the contents of a file, link or database in the tree, or null.</summary>
+    internal byte[]? Read(string path)
+    {
+        using ITreeContent? content = Machine.Tree.Open(TreePath.Of(path));
+        byte[]? bytes = content is null ? null : new byte[content.Entry.Size];
+        content?.Read(0, bytes);
+        return bytes;
+    }
+}

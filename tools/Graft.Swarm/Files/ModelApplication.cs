@@ -1,0 +1,332 @@
+using Graft.Consensus;
+using Graft.DatabasePages;
+
+namespace Graft.Swarm;
+
+/// <summary>
+/// An application that changes its directory at random, and records which files each commit depends on.
+/// </summary>
+internal sealed class ModelApplication
+{
+    /// <summary>A file that is only ever replaced by renaming a complete file over it.</summary>
+    internal const string Settings = "settings";
+
+    private const string SettingsDraft = "settings.tmp";
+    private const int Main = 100;
+    private const int Child = 101;
+    private const int InodesMax = 24;
+
+    private static readonly string[] Names = ["a", "b", "c", "d"];
+
+    private readonly ModelFileSystem _files;
+    private readonly SeededRandom _random;
+    private readonly Action<string> _note;
+    private readonly List<ModelDescriptor> _open = [];
+
+    // The descriptors that a forked child holds until its exec.
+    private readonly List<ModelDescriptor> _inherited = [];
+
+    // The newest version of each file that was closed, renamed or fsynced.
+    private readonly Dictionary<ModelInode, FileDependency> _finished = [];
+    private readonly List<FileDependency> _dependencies = [];
+
+    internal ModelApplication(ModelFileSystem files, SeededRandom random, Action<string> note)
+    {
+        (_files, _random, _note) = (files, random, note);
+        foreach (ModelInode file in files.Root.Walk())
+        {
+            Finish(file);
+        }
+    }
+
+    /// <summary>
+    /// The supervisor's messages that the node hasn't processed: hints, and commits with their files.
+    /// </summary>
+    internal Queue<(FileHint Hint, string Path, FileDependency[]? Commit)> Messages { get; } = new();
+
+    /// <summary>Every version of <see cref="Settings"/>.</summary>
+    internal required List<byte[]> SettingsVersions { get; init; }
+
+    /// <summary>
+    /// Whether renames are allowed. Without watches, Graft can't follow those that race with its scan.
+    /// </summary>
+    internal bool MayRename { get; set; } = true;
+
+    internal void Step()
+    {
+        switch (_random.Next(0, 99))
+        {
+            case < 13:
+                Open();
+                break;
+            case < 36 when _open.Count > 0:
+                Write(Pick(_open));
+                break;
+            case < 48 when _open.Count > 0:
+                Close(Pick(_open));
+                break;
+            case < 51 when _open.Count > 0:
+                Sync(Pick(_open).File);
+                break;
+            case < 56:
+                ForkOrExecute();
+                break;
+            case < 62:
+                Create(_random.Chance(800) ? LocalKind.Directory : LocalKind.Link);
+                break;
+            case < 76 when MayRename:
+                Rename();
+                break;
+            case < 80:
+                Delete();
+                break;
+            case < 82 when PickInode() is { Kind: not LocalKind.Link } inode:
+                _note($"chmod {inode.Path}");
+                _files.SetAttributes(inode, inode.Attributes with { Mode = (ushort)_random.Next(0x1C0, 0x1FF) });
+                break;
+            case < 89 when MayRename:
+                UpdateSettings();
+                break;
+            default:
+                _note("commit");
+                Messages.Enqueue((default, "", [.. _finished.Values.Where(static each => !each.File.IsDeleted)]));
+                break;
+        }
+    }
+
+    /// <summary>Closes all descriptors, as the exit of the processes does.</summary>
+    internal void Exit()
+    {
+        _open.ForEach(descriptor => _files.Close(descriptor, Main));
+        _inherited.ForEach(descriptor => _files.Close(descriptor, Child));
+    }
+
+    private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(0, items.Count - 1)];
+
+    private ModelInode? PickInode() =>
+        _files.Root.Walk().Skip(1).Where(static inode => inode.Name.Length == 1).ToArray() is [_, ..] all
+            ? Pick(all)
+            : null;
+
+    private ModelInode PickDirectory() =>
+        Pick([.. _files.Root.Walk().Where(static inode => inode.Kind == LocalKind.Directory)]);
+
+    private byte[] Draw(int length)
+    {
+        byte[] bytes = new byte[length];
+        for (int at = 0; at < length; at += 64)
+        {
+            bytes.AsSpan(at, Math.Min(64, length - at)).Fill((byte)_random.Next(1, 255));
+        }
+
+        return bytes;
+    }
+
+    private void Hint(FileHint hint, string path) => Messages.Enqueue((hint, path, null));
+
+    private void Finish(ModelInode file)
+    {
+        if (file is { Kind: LocalKind.File or LocalKind.Link, IsDeleted: false })
+        {
+            _dependencies.Add(_finished[file] = new FileDependency(file));
+        }
+    }
+
+    private ModelInode? Create(LocalKind kind)
+    {
+        (ModelInode directory, string name) = (PickDirectory(), Pick(Names));
+        if (directory.Children.ContainsKey(name) || _files.Root.Walk().Count() > InodesMax)
+        {
+            return null;
+        }
+
+        ModelInode inode = _files.Add(directory, name, kind);
+        _note($"create {kind} {inode.Path}");
+        if (kind == LocalKind.Link)
+        {
+            inode.Data = Draw(8);
+            Finish(inode);
+        }
+
+        return inode;
+    }
+
+    private void Open()
+    {
+        ModelInode? file = _random.Chance(500) ? PickInode() : Create(LocalKind.File);
+
+        // Graft can't tell this from a file that was never closed: the close has no event, and the commit overtakes the
+        // hint of the new open (docs/internals/directories.md).
+        if (file is { Kind: LocalKind.File } && !(_inherited.Exists(each => each.File == file) && Messages.Count > 0))
+        {
+            ModelDescriptor descriptor = Open(file, isAppend: _random.Chance(300));
+            if (!descriptor.IsAppend && _random.Chance(300))
+            {
+                Change(file, [], 0);
+            }
+        }
+    }
+
+    private ModelDescriptor Open(ModelInode file, bool isAppend)
+    {
+        _note($"open {file.Path}{(isAppend ? " to append" : "")}");
+        Hint(isAppend ? FileHint.OpenedToAppend : FileHint.Opened, file.Path);
+        var descriptor = new ModelDescriptor(file, isAppend) { Processes = { Main } };
+        file.Descriptors.Add(descriptor);
+        _open.Add(descriptor);
+        return descriptor;
+    }
+
+    private void Write(ModelDescriptor descriptor)
+    {
+        byte[] old = descriptor.File.Data;
+        int offset = descriptor.IsAppend || _random.Chance(600) ? old.Length : _random.Next(0, old.Length);
+        byte[] bytes = Draw(_random.Chance(700) || old.Length > 60_000 ? 64 : _random.Next(1, 20_000));
+        Change(
+            descriptor.File,
+            [.. old.AsSpan(0, offset), .. bytes, .. old.AsSpan(Math.Min(old.Length, offset + bytes.Length))],
+            offset
+        );
+    }
+
+    private void Change(ModelInode file, byte[] data, int from)
+    {
+        _note($"write {file.Path} from {from}, size {data.Length}");
+        _files.Write(file, data);
+        foreach (FileDependency dependency in _dependencies.Where(dependency => dependency.File == file))
+        {
+            dependency.Rewrite(from);
+        }
+    }
+
+    private void Close(ModelDescriptor descriptor)
+    {
+        _note($"close {descriptor.File.Path}");
+        _open.Remove(descriptor);
+        _files.Close(descriptor, Main);
+
+        // If the close has no event and the process has another descriptor, the file counts as still open.
+        if (descriptor.Processes.Count == 0 || !_open.Exists(other => other.File == descriptor.File))
+        {
+            Finish(descriptor.File);
+        }
+    }
+
+    private void Sync(ModelInode file)
+    {
+        if (!file.IsDeleted)
+        {
+            _note($"fsync {file.Path}");
+            Hint(FileHint.Synced, file.Path);
+            Finish(file);
+        }
+    }
+
+    private void ForkOrExecute()
+    {
+        _note(_inherited.Count > 0 ? "exec" : "fork");
+        if (_inherited.Count > 0)
+        {
+            _inherited.ForEach(descriptor => _files.Close(descriptor, Child));
+            _inherited.Clear();
+            return;
+        }
+
+        _inherited.AddRange(_open);
+        _open.ForEach(static descriptor => descriptor.Processes.Add(Child));
+    }
+
+    private void Rename()
+    {
+        (ModelInode? inode, ModelInode directory, string name) = (PickInode(), PickDirectory(), Pick(Names));
+        ModelInode? target = directory.Children.GetValueOrDefault(name);
+        if (
+            inode is not null
+            && target != inode
+            && !inode.Walk().Contains(directory)
+            && (target is null || (target.Children.Count == 0 && IsDirectory(target) == IsDirectory(inode)))
+        )
+        {
+            Rename(inode, directory, name);
+        }
+
+        static bool IsDirectory(ModelInode inode) => inode.Kind == LocalKind.Directory;
+    }
+
+    private void Rename(ModelInode inode, ModelInode directory, string name)
+    {
+        _note($"rename {inode.Path} to {directory.Path}/{name}");
+        _files.Rename(inode, directory, name);
+        Finish(inode);
+        _dependencies.RemoveAll(static dependency => dependency.File.IsDeleted);
+        _dependencies.ForEach(static dependency => dependency.AddName());
+    }
+
+    private void Delete()
+    {
+        if (PickInode() is not { } top)
+        {
+            return;
+        }
+
+        foreach (ModelInode inode in top.Walk().Reverse().ToArray())
+        {
+            _note($"delete {inode.Path}");
+            Hint(FileHint.Removing, inode.Path);
+            _files.Delete(inode);
+        }
+    }
+
+    // Takes several steps, so that Graft sees the draft while it is incomplete.
+    private void UpdateSettings()
+    {
+        ModelInode draft = _files.Root.Children.GetValueOrDefault(SettingsDraft)
+            ?? _files.Add(_files.Root, SettingsDraft, LocalKind.File);
+        ModelDescriptor descriptor = Open(draft, isAppend: true);
+        Change(draft, [.. draft.Data, .. Draw(_random.Next(1, 6000))], draft.Data.Length);
+        Close(descriptor);
+        if (_random.Chance(500))
+        {
+            SettingsVersions.Add(draft.Data);
+            Rename(draft, _files.Root, Settings);
+        }
+    }
+}
+
+/// <summary>A version of a file that a commit depends on.</summary>
+internal sealed class FileDependency(ModelInode file)
+{
+    private readonly byte[] _data = file.Data;
+    private readonly List<string> _names = [file.Path];
+    private int _stableBytes = file.Data.Length;
+    private bool _isRewritten;
+
+    internal ModelInode File => file;
+
+    /// <summary>Whether the file has been renamed since this version.</summary>
+    internal bool IsRenamed => _names.Count > 1;
+
+    public override string ToString() => $"{string.Join(" or ", _names)} with {_stableBytes} of {_data.Length} bytes";
+
+    internal void Rewrite(int from) => (_stableBytes, _isRewritten) = (Math.Min(_stableBytes, from), true);
+
+    internal void AddName()
+    {
+        if (_names[^1] != file.Path)
+        {
+            _names.Add(file.Path);
+        }
+    }
+
+    /// <summary>Returns whether the tree has this version or a later one, under this name or a later one.</summary>
+    internal bool IsIn(LocalPageLog log) =>
+        file.IsDeleted
+        || _names.Exists(name =>
+            log.Read(name) is { } found
+            && (
+                _isRewritten
+                    ? found.AsSpan().StartsWith(_data.AsSpan(0, _stableBytes))
+                    : found.AsSpan().SequenceEqual(_data)
+            )
+        );
+}

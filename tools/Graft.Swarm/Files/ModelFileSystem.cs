@@ -1,0 +1,329 @@
+using System.Text;
+using Graft.DatabasePages;
+
+namespace Graft.Swarm;
+
+/// <summary>
+/// One machine's replicated directory, with what makes Linux hard to follow: coarse timestamps, reused inode numbers,
+/// descriptors that outlive their close, and an event queue that coalesces and overflows.
+/// </summary>
+internal sealed class ModelFileSystem : ILocalTree
+{
+    internal const string RootName = "r";
+
+    private readonly ModelClock _clock;
+    private readonly SortedSet<ulong> _freeNumbers = [];
+    private ModelWatcher? _watcher;
+    private ulong _lastNumber;
+    private uint _lastCookie;
+
+    internal ModelFileSystem(ModelClock clock)
+    {
+        _clock = clock;
+        Root = new ModelInode(++_lastNumber, LocalKind.Directory) { Name = RootName, Attributes = new(0x1ED, 0, 0, 1) };
+    }
+
+    public bool CanSetOwner => true;
+
+    internal ModelInode Root { get; }
+
+    internal int QueueLimit { get; init; } = int.MaxValue;
+
+    internal int WatchLimit { get; init; } = int.MaxValue;
+
+    /// <summary>
+    /// Called before each of Graft's calls, so that the application can act between any two. The argument is whether
+    /// Graft holds the tracker's lock, so that no hint or barrier can arrive.
+    /// </summary>
+    internal Action<bool>? Interleave { get; set; }
+
+    /// <summary>The files that were moved aside, and whether each was reported as merely unconfirmed.</summary>
+    internal List<(ModelInode File, bool IsUnconfirmed)> Aside { get; } = [];
+
+    /// <summary>Whether the event queue has overflowed.</summary>
+    internal bool HasLostEvents { get; private set; }
+
+    public string Describe(TreePath path) => path.ToString();
+
+    public LocalStatus Stat(TreePath path) => Resolve(path)?.Status ?? default;
+
+    public IReadOnlyList<byte[]>? List(TreePath directory) =>
+        Resolve(directory) is { Kind: LocalKind.Directory } found
+            ? [.. found.Children.Keys.Select(Encoding.UTF8.GetBytes)]
+            : null;
+
+    public byte[]? ReadLink(TreePath path) => Resolve(path) is { Kind: LocalKind.Link } link ? link.Data : null;
+
+    public ILocalFile? Open(TreePath path, bool isWritable) =>
+        Resolve(path) is { Kind: LocalKind.File } file ? new OpenFile(this, file) : null;
+
+    public ILocalFile Create(TreePath path) => new OpenFile(this, Add(path, LocalKind.File));
+
+    public void CreateDirectory(TreePath path) => Add(path, LocalKind.Directory);
+
+    public void CreateLink(TreePath path, ReadOnlySpan<byte> target) =>
+        Add(path, LocalKind.Link).Data = target.ToArray();
+
+    public void SetAttributes(TreePath path, EntryAttributes attributes) => SetAttributes(Require(path), attributes);
+
+    public void Rename(TreePath from, TreePath to) =>
+        Rename(Require(from), Require(to.Parent), Encoding.UTF8.GetString(to.Name.Span));
+
+    public void Delete(TreePath path)
+    {
+        if (Resolve(path) is { Children.Count: 0 } inode)
+        {
+            Delete(inode);
+        }
+    }
+
+    public void SetAside(TreePath path, bool isUnconfirmed)
+    {
+        ModelInode inode = Require(path);
+        Aside.AddRange(inode.Walk().Select(file => (file, isUnconfirmed)));
+        Detach(inode);
+    }
+
+    public bool IsReplaced(TreePath root) => false;
+
+    public IFileWatcher CreateWatcher() => _watcher = new ModelWatcher(this);
+
+    public FileWriter? FindWriter(TreePath path, FileWriter known)
+    {
+        Interleave?.Invoke(true);
+        return Find(path.ToString())
+            ?.Descriptors.SelectMany(static descriptor => descriptor.Processes)
+            .Where(process => known.Process == 0 || process == known.Process)
+            .Select(static process => (FileWriter?)new FileWriter(process, 3))
+            .FirstOrDefault();
+    }
+
+    internal ModelInode? Find(string path) =>
+        path.Split('/').Skip(1).Aggregate((ModelInode?)Root, static (at, name) => at?.Children.GetValueOrDefault(name));
+
+    internal ModelInode Add(ModelInode parent, string name, LocalKind kind)
+    {
+        ulong number = _freeNumbers.Count > 0 ? _freeNumbers.Min : ++_lastNumber;
+        _freeNumbers.Remove(number);
+        var inode = new ModelInode(number, kind) { Attributes = new EntryAttributes(0x1ED, 0, 0, 0) };
+        Touch(inode);
+        Attach(inode, parent, name);
+        Notify(FileEventKind.Created, inode);
+        return inode;
+    }
+
+    internal void Write(ModelInode file, byte[] data)
+    {
+        file.Data = data;
+        Touch(file);
+        Notify(FileEventKind.Modified, file);
+    }
+
+    internal void SetAttributes(ModelInode inode, EntryAttributes attributes)
+    {
+        (inode.Attributes, inode.ChangedNs) = (attributes, _clock.FileTimeNs);
+        Notify(FileEventKind.AttributesChanged, inode);
+    }
+
+    /// <summary>Renames an inode, which replaces a file or an empty directory.</summary>
+    internal void Rename(ModelInode inode, ModelInode parent, string name)
+    {
+        uint cookie = ++_lastCookie;
+        Notify(FileEventKind.MovedFrom, inode, cookie);
+        Detach(inode);
+        if (parent.Children.GetValueOrDefault(name) is { } replaced)
+        {
+            Free(replaced);
+        }
+
+        Attach(inode, parent, name);
+        inode.ChangedNs = _clock.FileTimeNs;
+        Notify(FileEventKind.MovedTo, inode, cookie);
+    }
+
+    internal void Delete(ModelInode inode)
+    {
+        Notify(FileEventKind.Deleted, inode);
+        Free(inode);
+    }
+
+    internal void Close(ModelDescriptor descriptor, int process)
+    {
+        descriptor.Processes.Remove(process);
+        if (descriptor.Processes.Count == 0)
+        {
+            descriptor.File.Descriptors.Remove(descriptor);
+            Notify(FileEventKind.Closed, descriptor.File);
+        }
+    }
+
+    private ModelInode? Resolve(TreePath path)
+    {
+        Interleave?.Invoke(false);
+        return Find(path.ToString());
+    }
+
+    private ModelInode Require(TreePath path) => Resolve(path) ?? throw new IOException($"{path} doesn't exist.");
+
+    private ModelInode Add(TreePath path, LocalKind kind) =>
+        Resolve(path) is null && Require(path.Parent) is { Kind: LocalKind.Directory } parent
+            ? Add(parent, Encoding.UTF8.GetString(path.Name.Span), kind)
+            : throw new IOException($"{path} can't be created.");
+
+    private void Touch(ModelInode inode) =>
+        (inode.Attributes, inode.ChangedNs) = (
+            inode.Attributes with
+            {
+                ModifiedNs = _clock.FileTimeNs,
+            },
+            _clock.FileTimeNs
+        );
+
+    private void Attach(ModelInode inode, ModelInode parent, string name)
+    {
+        (inode.Parent, inode.Name) = (parent, name);
+        parent.Children.Add(name, inode);
+        Touch(parent);
+    }
+
+    private void Detach(ModelInode inode)
+    {
+        inode.Parent!.Children.Remove(inode.Name);
+        Touch(inode.Parent);
+        inode.Parent = null;
+    }
+
+    private void Free(ModelInode inode)
+    {
+        Detach(inode);
+        inode.IsDeleted = true;
+        _watcher?.Remove(inode);
+        if (inode.Descriptors.Count == 0)
+        {
+            _freeNumbers.Add(inode.Number);
+        }
+    }
+
+    private void Notify(FileEventKind kind, ModelInode inode, uint cookie = 0)
+    {
+        if (inode.Parent is { } parent)
+        {
+            _watcher?.Notify(kind, parent, inode, cookie);
+        }
+    }
+
+    private sealed class OpenFile(ModelFileSystem system, ModelInode file) : ILocalFile
+    {
+        public void Dispose() { }
+
+        public LocalStatus Stat()
+        {
+            system.Interleave?.Invoke(false);
+            return file.Status;
+        }
+
+        public int Read(long offset, Span<byte> to)
+        {
+            system.Interleave?.Invoke(false);
+            int length = (int)Math.Clamp(file.Data.Length - offset, 0, to.Length);
+            file.Data.AsSpan((int)Math.Min(offset, file.Data.Length), length).CopyTo(to);
+            return length;
+        }
+
+        public void Write(long offset, ReadOnlySpan<byte> bytes)
+        {
+            byte[] data = Resize(Math.Max(file.Data.Length, offset + bytes.Length));
+            bytes.CopyTo(data.AsSpan((int)offset));
+            system.Write(file, data);
+        }
+
+        public void SetLength(long length) => system.Write(file, Resize(length));
+
+        private byte[] Resize(long length)
+        {
+            system.Interleave?.Invoke(false);
+            byte[] data = new byte[length];
+            file.Data.AsSpan(0, (int)Math.Min(length, file.Data.Length)).CopyTo(data);
+            return data;
+        }
+    }
+
+    private sealed class ModelWatcher(ModelFileSystem system) : IFileWatcher
+    {
+        private readonly Dictionary<ModelInode, int> _watches = [];
+        private readonly List<FileEvent> _queue = [];
+        private int _lastWatch;
+
+        public void Dispose() => _watches.Clear();
+
+        public int Watch(TreePath directory)
+        {
+            system.Interleave?.Invoke(true);
+            if (system.Find(directory.ToString()) is not { Kind: LocalKind.Directory } found)
+            {
+                return IFileWatcher.Missing;
+            }
+
+            return _watches.TryGetValue(found, out int watch) ? watch
+                : _watches.Count < system.WatchLimit ? _watches[found] = ++_lastWatch
+                : IFileWatcher.LimitReached;
+        }
+
+        public void Unwatch(int watch)
+        {
+            if (_watches.FirstOrDefault(pair => pair.Value == watch).Key is { } directory)
+            {
+                Remove(directory);
+            }
+        }
+
+        public void Drain(List<FileEvent> events)
+        {
+            system.Interleave?.Invoke(true);
+            events.AddRange(_queue);
+            _queue.Clear();
+        }
+
+        internal void Remove(ModelInode directory)
+        {
+            if (_watches.Remove(directory, out int watch))
+            {
+                Add(new FileEvent(FileEventKind.WatchRemoved, watch, [], false, 0));
+            }
+        }
+
+        internal void Notify(FileEventKind kind, ModelInode directory, ModelInode inode, uint cookie)
+        {
+            if (_watches.TryGetValue(directory, out int watch))
+            {
+                Add(
+                    new FileEvent(
+                        kind,
+                        watch,
+                        Encoding.UTF8.GetBytes(inode.Name),
+                        inode.Kind == LocalKind.Directory,
+                        cookie
+                    )
+                );
+            }
+        }
+
+        private void Add(FileEvent change)
+        {
+            if (_queue.Count >= system.QueueLimit)
+            {
+                system.HasLostEvents = true;
+                change = new FileEvent(FileEventKind.Overflow, -1, [], false, 0);
+            }
+
+            if (
+                _queue is not [.., var last]
+                || last != change with { Name = last.Name }
+                || !last.Name.AsSpan().SequenceEqual(change.Name)
+            )
+            {
+                _queue.Add(change);
+            }
+        }
+    }
+}
