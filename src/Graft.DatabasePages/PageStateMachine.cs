@@ -23,9 +23,10 @@ namespace Graft.DatabasePages;
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     : IDiskStateMachine,
         IDigest,
+        IMachineStop,
         IAsyncDisposable
 {
-    // Held while the replica commits or is exchanged, so that readers get a view and its contents from one commit.
+    // Keeps the replica from being exchanged and destroyed while a reader captures it.
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _hasTree = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile IPageReplica? _replica;
@@ -33,9 +34,18 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     // The replica under the other rules that takes over at the next commit.
     private IPageReplica? _successor;
     private IDisk? _disk;
+    private volatile ReplicaSpace? _space;
+    private Action<string> _notice = static _ => { };
+    private Action<Exception> _halt = static _ => { };
 
     /// <inheritdoc/>
     public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;
+
+    /// <summary>
+    /// Counts the space that the commits of incomplete transactions will need. Always false under rules 1.
+    /// </summary>
+    /// <inheritdoc/>
+    public bool IsDiskFull => _replica is TreeReplica tree && _space is { } space && space.IsShortOf(tree.PartsBytes);
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
@@ -64,10 +74,24 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        _disk = options.Disk
-            ?? new FileDisk(Path.GetFullPath(Path.Combine(options.Directory, context.Group.ToString())));
+        string directory = Path.GetFullPath(Path.Combine(options.Directory, context.Group.ToString()));
+        _disk = options.Disk ?? new FileDisk(directory);
         _disk.CreateDirectory(string.Empty);
-        TreeReplica? tree = TreeReplica.Exists(_disk) ? new TreeReplica(_disk, options) : null;
+        if (options.Disk is null || options.MeasureDisk is not null)
+        {
+            _space = new ReplicaSpace(options.MeasureDisk ?? (() => ReplicaSpace.Measure(directory)), time, text =>
+                _notice(text)
+            );
+        }
+
+        TreeReplica? tree = TreeReplica.Exists(_disk) ? OpenTree() : null;
+        if (tree?.DiscardReason is { } damage)
+        {
+            _notice(
+                $"This node's replica of the application's files is rebuilt from the log. Check the disk. {damage}"
+            );
+        }
+
         if (tree is { HasState: false })
         {
             // The switch or restore was interrupted and is applied again, or the store was damaged.
@@ -109,13 +133,12 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     bool IDiskStateMachine.HaltsOlderReleases(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);
 
     /// <inheritdoc/>
-    public bool TryLeaveOpen()
-    {
-        lock (_gate)
-        {
-            return _successor is null && Replica.TryDeferCommit();
-        }
-    }
+    public bool TryLeaveOpen() => _successor is null && Replica.TryDeferCommit();
+
+    void IDiskStateMachine.ReportTo(Action<string> notice, Action<Exception> halt) => (_notice, _halt) = (notice, halt);
+
+    /// <inheritdoc/>
+    public void Abandon() => _space?.Cancel();
 
     /// <inheritdoc/>
     public ValueTask CommitAsync(StateCommit commit)
@@ -127,10 +150,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         }
         else
         {
-            lock (_gate)
-            {
-                Replica.Commit(commit);
-            }
+            Replica.Commit(commit);
         }
 
         return default;
@@ -171,7 +191,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         switch (BinaryPrimitives.ReadUInt32LittleEndian(magic), Replica)
         {
             case (TreeSnapshot.Magic, LegacyReplica):
-                _successor = new TreeReplica(_disk!, options);
+                _successor = OpenTree();
                 break;
             case (PageSnapshot.Magic, TreeReplica):
                 _successor = new LegacyReplica(_disk!, options, PauseAsync);
@@ -208,6 +228,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <summary>Captures the databases, to create the application's files from.</summary>
     internal PageSource OpenSource() => new(Capture());
 
+    private TreeReplica OpenTree() => new(_disk!, options, _space, failure => _halt(failure));
+
     private TreeImage Capture()
     {
         lock (_gate)
@@ -225,7 +247,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
             return new PageAnswer(PageVerdict.Refused, problem);
         }
 
-        var tree = new TreeReplica(_disk!, options);
+        TreeReplica tree = OpenTree();
         _successor = tree;
         await tree.MigrateAsync(image, legacy.Rows, index);
         return default;

@@ -24,6 +24,7 @@ internal sealed class PageHistory
     private readonly List<LastRun> _runs = [default];
     private readonly TreeModel _tree;
     private readonly List<ImmutableSortedDictionary<string, ModelEntry>> _trees = [];
+    private readonly bool _willSwitch;
     private bool _hasSwitched;
     private ulong _run;
     private bool _hasRunEnded = true;
@@ -34,7 +35,7 @@ internal sealed class PageHistory
     /// <param name="switchAt">The number of commands after which the switch and batches follow.</param>
     internal PageHistory(SeededRandom random, int length, int switchAt = int.MaxValue)
     {
-        (_random, _tree) = (random, new TreeModel(random));
+        (_random, _tree, _willSwitch) = (random, new TreeModel(random), switchAt != int.MaxValue);
         _trees.Add(_tree.Entries);
         while (_log.Count < length)
         {
@@ -168,6 +169,12 @@ internal sealed class PageHistory
         for (int left = _random.Next(0, 6); left > 0 && open.Size > 1; left--)
         {
             pages.Add(((uint)_random.Next(2, (int)open.Size), Transaction.DrawPage(_random)));
+        }
+
+        // Rules 2 require all pages of a new database.
+        for (uint number = 2; isLast && _willSwitch && before.IsEmpty && number <= open.Size; number++)
+        {
+            pages.Add((number, Transaction.DrawPage(_random)));
         }
 
         if (!isLast && _random.Chance(100))

@@ -60,21 +60,56 @@ public sealed class TreeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_commit_with_another_page_size_starts_from_an_empty_file()
+    public async Task A_commit_with_another_page_size_replaces_the_whole_file()
     {
         await StartAsync();
         await CommitAsync("app.db", 4);
         using ITreeContent before = Tree.Open(TreePath.Of("app.db"))!;
         byte[] first = [.. Transaction.DrawFirstPage(_random, 2), .. new byte[512]];
         BinaryPrimitives.WriteUInt16BigEndian(first.AsSpan(16), 1024);
+        byte[] both = [.. first, .. first];
 
-        PageOutcome withoutHeader = await _run.Begin("app.db", 2, 1024, 2).SendAsync((uint[])[2], first, isLast: true);
-        PageOutcome whole = await _run.Begin("app.db", 3, 1024, 2).SendAsync((uint[])[1], first, isLast: true);
+        PageOutcome incomplete = await _run.Begin("app.db", 2, 1024, 2).SendAsync((uint[])[1], first, isLast: true);
+        PageOutcome whole = await _run.Begin("app.db", 3, 1024, 2).SendAsync((uint[])[1, 2], both, isLast: true);
 
-        Assert.Equal((PageOutcome.Refused, PageOutcome.Done), (withoutHeader, whole));
+        Assert.Equal((PageOutcome.Refused, PageOutcome.Done), (incomplete, whole));
         Assert.Equal(4 * 512, before.Read(0, new byte[5000]));
         await ReopenAsync();
-        Assert.Equal([.. first, .. new byte[1024]], Read("app.db"));
+        Assert.Equal(both, Read("app.db"));
+    }
+
+    [Fact]
+    public async Task A_commit_to_a_deleted_database_is_refused_unless_its_parts_have_all_pages()
+    {
+        await StartAsync();
+        await CommitAsync("app.db", 3);
+        await SendAsync(static batch => batch.TryAddDelete(TreePath.Of("app.db")));
+        byte[] pages = [.. Transaction.DrawFirstPage(_random, 3), .. Transaction.DrawPage(_random)];
+
+        PageCommit incomplete = _run.Begin("app.db", 2, Transaction.PageSize, 3);
+        await incomplete.SendAsync((uint[])[1, 2], pages, isLast: true);
+        await _run.Begin("app.db", 3, Transaction.PageSize, 3).SendAsync((uint[])[1, 2], pages, isLast: false);
+        await ReopenAsync();
+        await _log.WriteAsync(
+            Transaction.Encode(PageCommandKind.Commit, _run.Number, "app.db", 3, 1, 3, [(3, pages[512..])]),
+            Token
+        );
+
+        Assert.Contains("doesn't have all of its pages", incomplete.Reason, StringComparison.Ordinal);
+        Assert.Equal([.. pages, .. pages[512..]], Read("app.db"));
+    }
+
+    [Fact]
+    public async Task No_move_gives_a_database_a_path_that_a_transaction_could_not_name()
+    {
+        await StartAsync();
+        await CommitAsync("r/app.db", 1);
+
+        foreach (TreePath to in (TreePath[])[TreePath.Of(new string('x', 249)), new((byte[])[0xFF])])
+        {
+            BatchOutcome moved = await SendAsync(batch => batch.TryAddMove(TreePath.Of("r"), to));
+            Assert.Contains("the path of a database", moved.Reason, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

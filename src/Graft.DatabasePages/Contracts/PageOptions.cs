@@ -20,5 +20,10 @@ internal sealed record PageOptions
     /// <summary>The read rate limit for the digest under rules 1, and for scrubbing under rules 2.</summary>
     internal long DigestBytesPerSecond { get; init; } = 64 << 20;
 
+    /// <summary>
+    /// Returns the free and total bytes of <see cref="Disk"/>. If null, a write that finds such a disk full fails.
+    /// </summary>
+    internal Func<(long Free, long Total)>? MeasureDisk { get; init; }
+
     internal TreeLimits Limits { get; init; } = new();
 }

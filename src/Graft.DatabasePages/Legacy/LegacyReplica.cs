@@ -14,6 +14,7 @@ internal sealed class LegacyReplica : IPageReplica
     private readonly PageFiles _files;
     private readonly LegacyStore _store;
     private readonly Func<int, ValueTask> _pause;
+    private readonly Lock _committing = new();
     private readonly Lock _indexing = new();
     private volatile TreeView _view = TreeView.Empty;
     private PageRestore? _restored;
@@ -77,23 +78,32 @@ internal sealed class LegacyReplica : IPageReplica
 
     public void Commit(StateCommit commit)
     {
-        if (_restored is { } restored)
+        lock (_committing)
         {
-            _restored = null;
-            _store.Install(restored, commit);
-        }
-        else
-        {
-            _store.Commit(commit);
-        }
+            if (_restored is { } restored)
+            {
+                _restored = null;
+                _store.Install(restored, commit);
+            }
+            else
+            {
+                _store.Commit(commit);
+            }
 
-        HasChanges = false;
-        Publish();
+            HasChanges = false;
+            Publish();
+        }
     }
 
     public void Checkpoint() => _store.Checkpoint();
 
-    public TreeImage Capture() => new Image(this, _view, CapturePages());
+    public TreeImage Capture()
+    {
+        lock (_committing)
+        {
+            return new Image(this, _view, CapturePages());
+        }
+    }
 
     public IStateImage CaptureSnapshot() => new PageSnapshot(CapturePages());
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Unicode;
 
 namespace Graft.DatabasePages;
 
@@ -230,16 +231,39 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         string? problem =
             to.IsAtOrBelow(from) ? $"'{from}' can't be moved into itself."
             : CheckParent(to) is { } invalid ? invalid
-            : to.Bytes.Length > from.Bytes.Length
-            && View.Walk(node).Any(each => to.Bytes.Length + each.Bytes > TreePath.BytesMax)
-                ? $"'{from}' can't be moved to '{to}', because a path would exceed {TreePath.BytesMax} bytes."
-            : null;
+            : CheckMovedPaths(node, from, to);
         if (problem is null)
         {
             state.Move(node, to);
         }
 
         return problem;
+    }
+
+    private string? CheckMovedPaths(TreeNode node, TreePath from, TreePath to)
+    {
+        if (
+            to.Bytes.Length > from.Bytes.Length
+            && View.Walk(node).Any(each => to.Bytes.Length + each.Bytes > TreePath.BytesMax)
+        )
+        {
+            return $"'{from}' can't be moved to '{to}', because a path would exceed {TreePath.BytesMax} bytes.";
+        }
+
+        // Transactions must still be able to name each database.
+        bool hidesDatabase = View
+            .Files.Values.Select(file => View.PathOf(View[file.Entry]))
+            .Any(path =>
+                path.IsAtOrBelow(from)
+                && (
+                    path.Bytes.Length - from.Bytes.Length + to.Bytes.Length > PageCommand.NameBytesMax
+                    || !Utf8.IsValid(to.Bytes.Span)
+                )
+            );
+        return hidesDatabase
+            ? $"'{from}' can't be moved to '{to}', because the path of a database must be UTF-8 of at most "
+                + $"{PageCommand.NameBytesMax} bytes."
+            : null;
     }
 
     private string? SetAttributes(in TreeOperation operation)

@@ -114,6 +114,7 @@ internal sealed class SlotTable(PageStore store)
             BinaryPrimitives.WriteInt32LittleEndian(details[12..], open.PageSize);
             BinaryPrimitives.WriteUInt32LittleEndian(details[16..], open.Size);
             BinaryPrimitives.WriteInt64LittleEndian(details[20..], (long?)open.SizeInHeader ?? -1);
+            BinaryPrimitives.WriteUInt32LittleEndian(details[28..], staged.Pages);
             slot[NameAt] = (byte)Encoding.UTF8.GetBytes(database, slot[(NameAt + 1)..]);
         }
     }
@@ -155,6 +156,7 @@ internal sealed class SlotTable(PageStore store)
         return new StagedEntry(id, number)
         {
             Database = Encoding.UTF8.GetString(slot.Slice(NameAt + 1, slot[NameAt])),
+            Pages = BinaryPrimitives.ReadUInt32LittleEndian(details[28..]),
             Transaction = new OpenCommit(
                 number,
                 BinaryPrimitives.ReadInt32LittleEndian(details[8..]),

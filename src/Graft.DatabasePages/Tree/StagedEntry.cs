@@ -14,6 +14,9 @@ internal sealed class StagedEntry(int id, ulong number)
     /// <summary>The number of stored blocks.</summary>
     internal uint Blocks { get; set; }
 
+    /// <summary>The number of pages in the parts of a transaction.</summary>
+    internal uint Pages { get; set; }
+
     /// <summary>The name of the transaction's database, or null for an upload.</summary>
     internal string? Database { get; init; }
 

@@ -67,19 +67,24 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
         }
     }
 
+    // If a faulty sender had deleted or replaced the database, its next transaction would otherwise become a database
+    // of a few pages among zeros.
+    private static string? CheckWhole(in PageCommand command, StagedEntry? parts) =>
+        command.Kind == PageCommandKind.Commit
+        && (long)command.Pages.Count + (command.Part == 0 ? 0 : parts!.Pages) < command.Size
+            ? "starts a new database file, but doesn't have all of its pages"
+            : null;
+
     private PageAnswer ApplyPages(in PageCommand command, ReadOnlySpan<byte> bytes)
     {
         var path = TreePath.Of(command.Database);
         TreeNode? node = path.IsValid && View.Find(path) is { Kind: TreeEntryKind.Database } found ? found : null;
         StagedEntry? parts = state.FindParts(command.Database);
-        string? problem = _validator.Validate(
-            command,
-            Describe(node, command),
-            parts?.Transaction,
-            out OpenCommit pending
-        )
+        PageDatabase? database = Describe(node, command);
+        string? problem = _validator.Validate(command, database, parts?.Transaction, out OpenCommit pending)
             ?? CheckLimits(command, bytes.Length)
-            ?? (node is null ? CheckNew(path, command.Kind) : null);
+            ?? (node is null ? CheckNew(path, command.Kind) : null)
+            ?? (database is null or { Size: 0 } ? CheckWhole(command, parts) : null);
 
         // The remaining parts of a refused transaction must not be mistaken for the complete one.
         if (problem is null ? command.Part == 0 : parts?.Number == command.Number)
@@ -98,7 +103,7 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
             byte[] record = new byte[sizeof(int) + bytes.Length];
             BinaryPrimitives.WriteInt32LittleEndian(record, bytes.Length);
             bytes.CopyTo(record.AsSpan(sizeof(int)));
-            parts = state.UpdateParts(command.Database, pending);
+            parts = state.UpdateParts(command.Database, pending, command.Pages.Count);
             state.Heap.Write(parts, parts.Blocks, record);
         }
         else

@@ -18,6 +18,11 @@ internal sealed class TreeReplica : IPageReplica
     private readonly IDisk _disk;
     private readonly PageStore _store;
     private readonly TreeLimits _limits;
+
+    // Guards what readers capture: the view, the pin and the deferred transactions. Never held during a disk call.
+    private readonly Lock _publishing = new();
+    private PagePin _pin;
+    private long _partsBytes;
     private volatile TreeView _view = TreeView.Empty;
     private Writer? _writer;
 
@@ -34,12 +39,18 @@ internal sealed class TreeReplica : IPageReplica
     private IReadOnlyList<StateRow>? _inheritedRows;
 
     /// <summary>Recovers the store in a group's directory, or creates one without a state.</summary>
-    internal TreeReplica(IDisk disk, PageOptions options)
+    /// <param name="disk">The disk, rooted at the group's directory.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="space">Waits when the disk is full. If null, the write fails.</param>
+    /// <param name="halt">Called when the store fails, on any thread.</param>
+    internal TreeReplica(IDisk disk, PageOptions options, ReplicaSpace? space, Action<Exception> halt)
     {
         (_disk, _limits) = (disk, options.Limits);
         var store = new PageStoreOptions
         {
             Inline = options.Inline,
+            OnDiskFull = space is null ? null : space.WaitForSpace,
+            OnFailure = halt,
             FoldBytes = options.JournalBytesMax,
             FlushBytes = options.JournalBytesMax / FlushesPerFold,
             ScrubBytesPerSecond = options.DigestBytesPerSecond / FlushesPerFold,
@@ -61,6 +72,12 @@ internal sealed class TreeReplica : IPageReplica
 
     /// <summary>Whether a state was committed, and has not been discarded because of damage.</summary>
     internal bool HasState => _store.HasState;
+
+    /// <inheritdoc cref="PageStore.DiscardReason"/>
+    internal string? DiscardReason => _store.DiscardReason;
+
+    /// <summary>The size of the pages that incomplete transactions will write when they commit. Thread-safe.</summary>
+    internal long PartsBytes => Volatile.Read(ref _partsBytes);
 
     private Writer Current => _writer ?? throw new InvalidOperationException("The tree is not open.");
 
@@ -84,7 +101,7 @@ internal sealed class TreeReplica : IPageReplica
         using PagePin pin = Pin();
         Begin(TreeState.Load(_store, pin.Version.Tag.Span));
         Current.State.MarkLoaded(pin.Version.Applied.Value);
-        _view = Current.State.View;
+        Publish();
         return [.. _store.Rows.Select(static row => new StateRow(row.Key, row.Value))];
     }
 
@@ -151,7 +168,7 @@ internal sealed class TreeReplica : IPageReplica
             return false;
         }
 
-        (_view, _deferred) = (Current.State.View, Current.Transactions.Deferred);
+        Publish();
         return true;
     }
 
@@ -196,13 +213,19 @@ internal sealed class TreeReplica : IPageReplica
             [.. rows.Select(static row => new StoreRow(row.Key, row.Value))],
             commit.ReplacesRows
         );
-        (_view, _inheritedRows, _isReplaced) = (state.View, null, false);
-        (_deferred, Current.Transactions.Deferred, _needsCommit) = (null, null, false);
+        (_inheritedRows, _isReplaced, _needsCommit, Current.Transactions.Deferred) = (null, false, false, null);
+        Publish();
     }
 
     public void Checkpoint() => _store.Flush();
 
-    public TreeImage Capture() => new Image(_view, Pin(), _deferred);
+    public TreeImage Capture()
+    {
+        lock (_publishing)
+        {
+            return new Image(_view, _pin.Share(), _deferred);
+        }
+    }
 
     public IStateImage CaptureSnapshot() => new TreeSnapshot(Pin());
 
@@ -242,6 +265,17 @@ internal sealed class TreeReplica : IPageReplica
     }
 
     private PagePin Pin() => _store.Pin(PinKind.Protected);
+
+    private void Publish()
+    {
+        Volatile.Write(ref _partsBytes, Current.State.PartsBytes);
+        PagePin pin = Pin();
+        lock (_publishing)
+        {
+            _pin.Dispose();
+            (_view, _pin, _deferred) = (Current.State.View, pin, Current.Transactions.Deferred);
+        }
+    }
 
     private void Begin(TreeState state) =>
         _writer = new Writer(state, new BatchApplier(state, _limits), new TransactionApplier(_store, state, _limits));

@@ -37,6 +37,10 @@ internal sealed class TreeState
     /// <summary>The number of uploads and incomplete transactions.</summary>
     internal int StagedCount => _uploads.Count + _parts.Count;
 
+    /// <summary>The uncompressed size of the pages of incomplete transactions.</summary>
+    internal long PartsBytes =>
+        _parts.Count == 0 ? 0 : _parts.Values.Sum(static parts => (long)parts.Pages * parts.Transaction!.PageSize);
+
     /// <summary>Creates an empty tree in a store without files.</summary>
     internal static TreeState Create(PageStore store, LastRun run)
     {
@@ -126,14 +130,14 @@ internal sealed class TreeState
     }
 
     /// <summary>Records that a transaction has received another part, and returns its entry.</summary>
-    internal StagedEntry UpdateParts(string database, OpenCommit transaction)
+    internal StagedEntry UpdateParts(string database, OpenCommit transaction, int pages)
     {
         if (!_parts.TryGetValue(database, out StagedEntry? parts))
         {
             _parts.Add(database, parts = new(_slots.Allocate(), transaction.Number) { Database = database });
         }
 
-        parts.Transaction = transaction;
+        (parts.Transaction, parts.Pages) = (transaction, uint.CreateSaturating((long)parts.Pages + pages));
         _slots.Write(parts);
         return parts;
     }

@@ -4,7 +4,7 @@ namespace Graft.DatabasePages;
 
 /// <summary>
 /// This node's stored state under one version of the rules. One thread at a time applies and commits. Any thread may
-/// read the properties, and may call <see cref="Capture"/> unless a commit is in progress or being deferred.
+/// read the properties and call <see cref="Capture"/>.
 /// </summary>
 internal interface IPageReplica : IDisposable
 {

@@ -3,6 +3,7 @@ using Graft.Pages;
 namespace Graft.DatabasePages;
 
 /// <summary>A pinned store file, with the pages of later transactions on top. Thread-safe.</summary>
+/// <remarks>If the store has failed, reads throw <see cref="IOException"/>, like those of any other file.</remarks>
 internal sealed class StoredPages : IPageSource
 {
     private readonly FileVersion _file;
@@ -36,7 +37,7 @@ internal sealed class StoredPages : IPageSource
             ulong sum = _file.Checksum;
             foreach (uint page in _newer.Keys.Where(page => page <= _file.PageCount))
             {
-                sum = unchecked(sum - _file.Read(page, buffer) + Read(page, buffer));
+                sum = unchecked(sum - ReadStored(page, buffer) + Read(page, buffer));
             }
 
             for (uint page = _file.PageCount + 1; page <= PageCount; page++)
@@ -52,7 +53,7 @@ internal sealed class StoredPages : IPageSource
     {
         if (page <= _file.PageCount && !_newer.ContainsKey(page))
         {
-            return _file.Read(page, destination);
+            return ReadStored(page, destination);
         }
 
         PageArguments.CheckPage(this, page, destination.Length);
@@ -65,15 +66,34 @@ internal sealed class StoredPages : IPageSource
     internal void ReadMany(uint first, Span<byte> destination)
     {
         int stored = (int)Math.Clamp((_file.PageCount - (first - 1L)) * PageSize, 0, destination.Length);
-        if (stored > 0)
+        try
         {
-            _file.ReadMany(first, destination[..stored]);
+            if (stored > 0)
+            {
+                _file.ReadMany(first, destination[..stored]);
+            }
+        }
+        catch (PageStoreException failure)
+        {
+            throw new IOException(failure.Message, failure);
         }
 
         destination[stored..].Clear();
         for (int offset = 0; offset < destination.Length && _newer.Count > 0; offset += PageSize)
         {
             _newer.GetValueOrDefault(first + (uint)(offset / PageSize)).Span.CopyTo(destination[offset..]);
+        }
+    }
+
+    private ulong ReadStored(uint page, Span<byte> destination)
+    {
+        try
+        {
+            return _file.Read(page, destination);
+        }
+        catch (PageStoreException failure)
+        {
+            throw new IOException(failure.Message, failure);
         }
     }
 }

@@ -317,7 +317,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 
     // No other leader can be elected within an election timeout after a quorum has responded. By then the lease has
     // expired on the supervisor's clock, and the supervisor has killed the application. A leader elected in another way
-    // waits explicitly (ProgramRunner.EndLastRunAsync).
+    // waits explicitly (ProgramRunner.EndLastRunAsync). A renewal must not wait for the state machine, which can take
+    // longer than a lease to apply a large transaction or the switch to the tree.
     private async Task KeepLeaseAsync()
     {
         while (!_ended.IsCancellationRequested)
@@ -326,7 +327,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             {
                 TimeSpan lease = await FindLeaseAsync();
                 long requestedAt = Stopwatch.GetTimestamp();
-                await _group.WaitAsync(ReadConsistency.Linearizable, lease / 2, _ended.Token);
+                await _group.ConfirmQuorumAsync(lease / 2, _ended.Token);
                 long until = requestedAt + (long)(lease.TotalSeconds * Stopwatch.Frequency);
                 CheckLease();
                 Link.Extend(until);

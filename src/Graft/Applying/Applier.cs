@@ -46,6 +46,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _starting = machine as IMachineStart;
         _rows = _disk is null ? null : new StateRows(State, context);
         _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _rows);
+        _disk?.ReportTo(host.ReportNotice, failure => _queue.Add(new FailureRequest(failure)));
         Executing?.Attach(host.ReportNotice, failure => _queue.Add(new FailureRequest(failure)));
     }
 

@@ -181,8 +181,9 @@ internal sealed partial class GroupActor
         CancellationToken cancellation,
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
-        Func<CancellationToken, ValueTask>? ask = null
-    ) => _reads.ReadAsync(consistency, query, timeout, cancellation, visit, answerTime, ask);
+        Func<CancellationToken, ValueTask>? ask = null,
+        bool isConfirmationOnly = false
+    ) => _reads.ReadAsync(consistency, query, timeout, cancellation, visit, answerTime, ask, isConfirmationOnly);
 
     /// <summary>Reads committed entries, up to the requested count or as many as fit.</summary>
     internal Task<LogPage> ReadLogAsync(LogIndex first, int count)

@@ -78,7 +78,8 @@ internal sealed class GroupReads
         CancellationToken cancellation,
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
-        Func<CancellationToken, ValueTask>? ask = null
+        Func<CancellationToken, ValueTask>? ask = null,
+        bool isConfirmationOnly = false
     )
     {
         cancellation.ThrowIfCancellationRequested();
@@ -98,6 +99,7 @@ internal sealed class GroupReads
             Visit = visit,
             QueryTimeout = answerTime,
             Ask = ask,
+            IsConfirmationOnly = isConfirmationOnly,
         };
         _meters.Begin(read);
         ValueTask<QueryResult> task = read.Task;
@@ -234,6 +236,12 @@ internal sealed class GroupReads
         if (_apply.Halted is { } halted)
         {
             read.TryFail(new ReadFailedException(RejectReason.ApplyHalted, halted.Message));
+            return;
+        }
+
+        if (read.IsConfirmationOnly)
+        {
+            read.TryComplete(_apply.Applied, default);
             return;
         }
 

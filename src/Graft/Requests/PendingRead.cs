@@ -54,6 +54,9 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     /// </summary>
     internal Action<IStateMachine>? Visit { get; init; }
 
+    /// <summary>Whether the read ends when a quorum has confirmed it, without involving the state machine.</summary>
+    internal bool IsConfirmationOnly { get; init; }
+
     internal Instant Deadline { get; private set; }
 
     /// <summary>

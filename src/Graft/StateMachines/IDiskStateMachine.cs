@@ -114,6 +114,11 @@ public interface IDiskStateMachine : IStateMachine
     /// <param name="command">The command.</param>
     internal bool HaltsOlderReleases(ReadOnlyMemory<byte> command) => false;
 
+    /// <summary>Tells the state machine where to report from any thread. Called before the state is opened.</summary>
+    /// <param name="notice">Reports a problem that does not halt the node to the operator.</param>
+    /// <param name="halt">Halts applying, because the state has failed. Returns immediately.</param>
+    internal void ReportTo(Action<string> notice, Action<Exception> halt) { }
+
     /// <summary>
     /// Returns whether a command must be applied in a separate transaction. The result must depend only on the command.
     /// </summary>

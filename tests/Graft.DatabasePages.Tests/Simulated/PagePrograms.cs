@@ -111,6 +111,11 @@ internal sealed class PagePrograms
                 pages.Add(((uint)random.Next(2, (int)size), Transaction.DrawPage(random)));
             }
 
+            for (uint page = 2; before == 0 && page <= size; page++)
+            {
+                pages.Add((page, Transaction.DrawPage(random)));
+            }
+
             PageCommit commit = run.Begin(name, number, Transaction.PageSize, size);
             uint[] numbers = [.. pages.Select(static page => page.Number)];
             byte[] bytes = [.. pages.SelectMany(static page => page.Page)];

@@ -1,0 +1,12 @@
+namespace Graft;
+
+/// <content>Confirmation of the quorum.</content>
+public sealed partial class GraftGroup
+{
+    /// <summary>
+    /// Waits until a quorum has confirmed the leader, as for a linearizable read, but not until any entry is applied.
+    /// Fails like such a read, also if this node has halted.
+    /// </summary>
+    internal ValueTask<QueryResult> ConfirmQuorumAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        _actor.ReadAsync(ReadConsistency.Linearizable, query: null, timeout, cancellation, isConfirmationOnly: true);
+}
