@@ -54,11 +54,13 @@ internal sealed class UnreplicatedWrites(RunRoots roots, Action<Finding, string>
     private static string? Add(HashSet<string> set, ReadOnlySpan<char> path) =>
         set.GetAlternateLookup<ReadOnlySpan<char>>().Add(path) ? path.ToString() : null;
 
-    // SQLite's temporary files start with "etilqs_", and a super-journal ends with "-mj" and nine digits.
+    // SQLite's temporary files start with "etilqs_", and a super-journal ends with "-mj" and nine digits. Python
+    // rebuilds its bytecode caches, and a large application has enough of them to crowd out all other directories.
     private bool IsIgnored(ReadOnlySpan<byte> realPath, ReadOnlySpan<byte> name) =>
         realPath.StartsWith("/dev/"u8)
         || realPath.StartsWith("/proc/"u8)
         || realPath.StartsWith("/sys/"u8)
+        || realPath.IndexOf("/__pycache__/"u8) >= 0
         || name.StartsWith("etilqs_"u8)
         || name is [.., (byte)'-', (byte)'m', (byte)'j', _, _, _, _, _, _, (byte)'9', _, _]
         || roots.Contains(realPath)

@@ -20,7 +20,7 @@ public sealed class FoundTests : IDisposable
             "-c",
             """
             import os, sqlite3, tempfile
-            for name in "uploads/below", "moved", "other", "cache", "read": os.makedirs(name)
+            for name in "uploads/below", "moved", "other", "cache", "read", "__pycache__": os.makedirs(name)
             c = sqlite3.connect("app.db")
             c.execute("pragma journal_mode=wal")
             c.execute("create table t(a)")
@@ -29,6 +29,7 @@ public sealed class FoundTests : IDisposable
             c.execute("create temp table x as select randomblob(100000)")
             os.close(os.open("read", os.O_TMPFILE | os.O_RDWR))
             for name in "uploads/one", "uploads/two", "cache/three", "/dev/null", "/dev/stdout": open(name, "w").close()
+            open("__pycache__/site.pyc", "w").close()
             open("uploads/below/four", "x").close()
             os.rename("uploads/one", "moved/one")
             sqlite3.connect("other/other.db").execute("create table t(a)")

@@ -1,0 +1,26 @@
+using Graft.Supervisor;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Graft.Programs.Tests;
+
+public sealed class FileWarningsTests
+{
+    [Fact]
+    public void A_large_tree_of_unreplicated_directories_hides_no_other_finding()
+    {
+        const int NotesMax = 4096;
+        var warnings = new FileWarnings(NullLogger.Instance);
+        for (int number = 0; number < 200; number++)
+        {
+            warnings.Add((int)Finding.OtherFolder, $"/srv/application/cache/thumbnails/{number}");
+        }
+
+        warnings.Add((int)Finding.OtherFolder, "/srv/application/uploads/2026/12/27/originals");
+        warnings.Add((int)Finding.Limitation, "Not traced.");
+
+        string notes = warnings.ToString();
+        Assert.StartsWith("Not traced.\n", notes, StringComparison.Ordinal);
+        Assert.Contains("/uploads/2026/12/27/originals and ", notes, StringComparison.Ordinal);
+        Assert.InRange(notes.Length, 0, NotesMax);
+    }
+}
