@@ -1,4 +1,5 @@
-"""The program that ./chaos runs under graft run: it knows nothing of Graft, and has a SQLite file in its directory.
+"""The program that ./chaos runs under graft run: it knows nothing of Graft, and has a SQLite file and uploads in its
+directory. The variable CHAOS_SQLITE_MODE selects the journal mode and the locking mode, as in "persist exclusive".
 
     program.py serve PORT NOTES MACHINE WRITERS    answers requests, and starts processes that write by themselves
     program.py write NOTES WRITER                  such a process
@@ -9,41 +10,100 @@ NOTES is a directory outside of the cluster. What a writer has begun and what SQ
 machine's monotonic clock in seconds.
 """
 
+import contextlib
 import fcntl
 import hashlib
 import http.server
 import json
 import os
 import random
+import signal
 import sqlite3
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import urllib.parse
 
 DATABASE = "app.db"
+UPLOADS = "uploads"
+JOURNAL_MODE, LOCKING_MODE = os.environ["CHAOS_SQLITE_MODE"].split()
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS entries(writer TEXT, number INTEGER, payload BLOB, PRIMARY KEY(writer, number));
 CREATE TABLE IF NOT EXISTS totals(writer TEXT PRIMARY KEY, last INTEGER, count INTEGER, bytes INTEGER);
+CREATE TABLE IF NOT EXISTS uploads(writer TEXT, number INTEGER, size INTEGER, PRIMARY KEY(writer, number));
 """
 
 
 def connect(synchronous="FULL"):
     connection = sqlite3.connect(DATABASE, timeout=60, isolation_level=None, check_same_thread=False)
-    connection.execute(f"PRAGMA synchronous = {synchronous}")
+    try:
+        connection.execute(f"PRAGMA synchronous = {synchronous}")
+        connection.execute(f"PRAGMA journal_mode = {JOURNAL_MODE}")
+    except sqlite3.Error:
+        connection.close()
+        raise
     return connection
+
+
+class Session:
+    """Keeps a connection between transactions, unless it has failed or would keep an exclusive lock."""
+
+    def __init__(self, synchronous="FULL"):
+        self.synchronous, self.connection = synchronous, None
+
+    def run(self, work, *arguments):
+        try:
+            self.connection = self.connection or connect(self.synchronous)
+            return work(self.connection, *arguments)
+        except (sqlite3.Error, OSError):
+            self.close()
+            raise
+        finally:
+            if LOCKING_MODE == "exclusive":
+                self.close()
+
+    def close(self):
+        if self.connection:
+            self.connection.close()
+        self.connection = None
 
 
 def payload_of(writer, number, size):
     return hashlib.shake_128(f"{writer}/{number}".encode()).digest(size)
 
 
+def upload_path(writer, number):
+    return os.path.join(UPLOADS, writer, str(number))
+
+
+def upload(writer, number, content):
+    """Stores a file as web frameworks do: under its final name, or under a temporary name followed by a rename."""
+    path = upload_path(writer, number)
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    if number % 2 == 0 and not os.path.exists(path):
+        with open(path, "xb") as file:
+            file.write(content)
+    else:
+        with tempfile.NamedTemporaryFile(dir=UPLOADS, delete=False) as file:
+            file.write(content)
+        os.rename(file.name, path)
+
+
 def write(connection, writer, number, size):
-    """One transaction over both tables. Now and then it also empties older rows, so that pages become free."""
+    """One transaction over all tables. Every third one refers to a new upload. Now and then it also empties older rows,
+    so that pages become free, and deletes older uploads."""
+    payload = payload_of(writer, number, size)
+    expired = []
+    if number % 3 == 0:
+        upload(writer, number, payload)
     try:
         connection.execute("BEGIN IMMEDIATE")
-        payload = payload_of(writer, number, size)
+        # Set only now, because two connections that each kept a shared lock would deadlock.
+        connection.execute(f"PRAGMA locking_mode = {LOCKING_MODE}")
+        if number % 3 == 0:
+            connection.execute("INSERT INTO uploads VALUES (?, ?, ?)", (writer, number, size))
         connection.execute("INSERT INTO entries VALUES (?, ?, ?)", (writer, number, payload))
         freed = 0
         if number % 8 == 0:
@@ -52,6 +112,9 @@ def write(connection, writer, number, size):
                 "SELECT coalesce(sum(length(payload)), 0) FROM entries WHERE writer = ? AND number BETWEEN ? AND ?", old
             ).fetchone()[0]
             connection.execute("UPDATE entries SET payload = x'' WHERE writer = ? AND number BETWEEN ? AND ?", old)
+            old = (writer, number - 64)
+            expired = connection.execute("SELECT number FROM uploads WHERE writer = ? AND number < ?", old).fetchall()
+            connection.execute("DELETE FROM uploads WHERE writer = ? AND number < ?", old)
         # A request whose caller has lost its connection may be committed behind later ones.
         connection.execute(
             "INSERT INTO totals VALUES (?1, ?2, 1, ?3) ON CONFLICT(writer) DO UPDATE "
@@ -63,6 +126,27 @@ def write(connection, writer, number, size):
         if connection.in_transaction:
             connection.execute("ROLLBACK")
         raise
+    for (each,) in expired:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(upload_path(writer, each))
+
+
+def has_upload(writer, number, size):
+    try:
+        with open(upload_path(writer, number), "rb") as file:
+            return file.read() == payload_of(writer, number, size)
+    except FileNotFoundError:
+        return False
+
+
+def check_uploads(connection):
+    lacking = [row for row in connection.execute("SELECT * FROM uploads").fetchall() if not has_upload(*row)]
+    # A writer may have deleted the row and then the file in the meantime.
+    return [
+        f"upload {number} of {writer} is missing or corrupt"
+        for writer, number, _ in lacking
+        if connection.execute("SELECT 1 FROM uploads WHERE writer = ? AND number = ?", (writer, number)).fetchall()
+    ]
 
 
 def last_of(connection, writer):
@@ -75,9 +159,8 @@ def draw_size():
     return random.randrange(2000) if kind < 0.95 else random.randrange(100_000) if kind < 0.998 else 5_000_000
 
 
-def judge():
+def judge(connection):
     """What the database has, and what can't be."""
-    connection = connect()
     connection.execute("BEGIN")
     wrong = [row[0] for row in connection.execute("PRAGMA integrity_check") if row[0] != "ok"]
     writers, digest = {}, hashlib.sha256()
@@ -99,7 +182,7 @@ def judge():
     if len(sums) != len(totals):
         wrong.append(f"half a transaction: rows of {len(sums)} writers, and totals of {len(totals)}")
     connection.execute("COMMIT")
-    connection.close()
+    wrong += check_uploads(connection)
     return {"wrong": wrong[:20], "digest": digest.hexdigest(), "writers": {k: v["runs"] for k, v in writers.items()}}
 
 
@@ -123,11 +206,14 @@ class Notes:
 
 def run_writer(directory, writer, count):
     notes = Notes(directory, writer)
-    connection = connect(random.choice(["FULL", "NORMAL"]))
+    session = Session(random.choice(["FULL", "NORMAL"]))
     number = notes.begun
-    found = last_of(connection, writer)
+    found = session.run(last_of, writer)
     if found < notes.confirmed:
         report(directory, f"{writer} finds its number {found} last, and {notes.confirmed} was confirmed")
+    # Python's handlers lack SA_RESTART. No signal may fail a file operation.
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
     while count != 0:
         if os.path.exists(os.path.join(directory, "quiet")):
             time.sleep(0.2)
@@ -136,14 +222,15 @@ def run_writer(directory, writer, count):
         count -= 1
         notes.add("b", number)
         try:
-            write(connection, writer, number, draw_size())
+            session.run(write, writer, number, draw_size())
             notes.add("c", number)
-        except sqlite3.Error as error:
+        except (sqlite3.Error, OSError) as error:
+            if isinstance(error, InterruptedError):
+                report(directory, f"a signal failed a file operation of {writer}: {error}")
             notes.add("f", number, str(error))
-            connection.close()
             time.sleep(0.1)
-            connection = connect()
         time.sleep(random.random() * 0.02)
+    signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def report(directory, what):
@@ -186,10 +273,10 @@ class Site(http.server.BaseHTTPRequestHandler):
 
     def setup(self):
         super().setup()
-        self.connection_to_database = connect()
+        self.session = Session()
 
     def finish(self):
-        self.connection_to_database.close()
+        self.session.close()
         super().finish()
 
     def do_POST(self):
@@ -205,13 +292,13 @@ class Site(http.server.BaseHTTPRequestHandler):
         status = 200
         try:
             if path == "/write":
-                write(self.connection_to_database, asked["writer"], int(asked["number"]), int(asked["size"]))
+                self.session.run(write, asked["writer"], int(asked["number"]), int(asked["size"]))
                 body = "done"
             elif path == "/last":
-                body = str(last_of(self.connection_to_database, asked["writer"]))
+                body = str(self.session.run(last_of, asked["writer"]))
             else:
-                body = json.dumps(judge())
-        except sqlite3.Error as error:
+                body = json.dumps(self.session.run(judge))
+        except (sqlite3.Error, OSError) as error:
             status, body = 500, str(error)
         self.send_response(status)
         self.send_header("Content-Length", str(len(body.encode())))
@@ -226,6 +313,9 @@ def serve(port, directory, machine, writers):
     life = Life(directory, machine)
     connection = connect()
     connection.executescript(SCHEMA)
+    # Check at every start, because the writers soon delete the uploads of the time before a failover.
+    for what in check_uploads(connection):
+        report(directory, f"at a start on machine {machine}: {what}")
     connection.close()
     http.server.ThreadingHTTPServer.request_queue_size = 64
     site = http.server.ThreadingHTTPServer(("127.0.0.1", port), Site)

@@ -3,11 +3,22 @@ using Graft.Consensus;
 
 namespace Graft.Chaos;
 
-/// <summary>Tests an unmodified application with a SQLite file under <c>graft run</c>.</summary>
+/// <summary>Tests an unmodified application with a SQLite file and uploads under <c>graft run</c>.</summary>
 internal sealed class ProgramRun : LayerRun
 {
     private const int Clients = 4;
     private const int Workers = 3;
+
+    // The journal modes and locking modes. Consecutive seeds cycle through them.
+    private static readonly string[] Modes =
+    [
+        "wal exclusive",
+        "wal normal",
+        "delete normal",
+        "persist normal",
+        "truncate normal",
+        "delete exclusive",
+    ];
 
     private readonly ProgramClient[] _clients;
     private readonly ProgramJudge _judge;
@@ -64,6 +75,8 @@ internal sealed class ProgramRun : LayerRun
             "data",
             "--database",
             "app.db",
+            "--files",
+            "uploads",
             "--listen",
             $"{Network.Find(machine, ClusterPorts.Door)}={port}",
             "--",
@@ -79,8 +92,11 @@ internal sealed class ProgramRun : LayerRun
     protected override async Task PrepareAsync()
     {
         var clocks = await WrongClocks.BuildAsync(Root);
+        string mode = Modes[Options.Seed % (ulong)Modes.Length];
+        Console.WriteLine($"  journal mode and locking mode: {mode}");
         foreach (Machine machine in Machines)
         {
+            machine.Environment["CHAOS_SQLITE_MODE"] = mode;
             clocks?.Give(machine);
         }
 
