@@ -1,6 +1,7 @@
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests processes whose limits, user or visibility differ from the supervisor's.</summary>
+[Trait("Tier", "All")]
 public sealed class CallerTests : IDisposable
 {
     private const string Other = "nobody";

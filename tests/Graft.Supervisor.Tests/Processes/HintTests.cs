@@ -57,6 +57,7 @@ public sealed class HintTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void No_hint_is_lost_while_the_node_is_not_reading()
     {
         const int Count = 2500;

@@ -37,6 +37,7 @@ public sealed class SignalTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_command_of_graft_exec_is_traced_too()
     {
         using NodeDouble node = _folder.Start("cat");
@@ -73,6 +74,7 @@ public sealed class SignalTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_ignored_signal_does_not_interrupt_a_socket_with_a_timeout()
     {
         using NodeDouble node = _folder.Start(
@@ -98,6 +100,7 @@ public sealed class SignalTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_stopped_process_stays_stopped_until_it_is_continued()
     {
         using NodeDouble node = _folder.Start(
@@ -134,6 +137,7 @@ public sealed class SignalTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Tracing_can_be_turned_off_with_a_warning()
     {
         _folder.IsTracing = false;

@@ -1,6 +1,7 @@
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests runs in which no application starts.</summary>
+[Trait("Tier", "All")]
 public sealed class StartTests : IDisposable
 {
     private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
