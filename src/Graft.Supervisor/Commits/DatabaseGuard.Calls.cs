@@ -56,15 +56,15 @@ internal sealed partial class DatabaseGuard
 
     private bool TryHandleOpen(in HeldCall call)
     {
+        if (IsIdle && call.Role != FileRole.Journal && !CheckFiles())
+        {
+            return false;
+        }
+
         if (IsIdle && call.Role == FileRole.Wal && _files.HasExclusiveLock(call) && !_wal.IsIndexLive)
         {
             // The caller will recover the WAL into its own memory, where we can't see the result.
             _tracker.Recover();
-        }
-
-        if (IsIdle && call.Role != FileRole.Journal && !CheckFiles())
-        {
-            return false;
         }
 
         _files.Open(call);
@@ -320,7 +320,7 @@ internal sealed partial class DatabaseGuard
             return true;
         }
 
-        if (_ledger.IsRepeated(frame, header) || TryAddPadding(frame, header, start, bytes))
+        if ((_ledger.IsRepeated(frame, header) && IsStillOpen()) || TryAddPadding(frame, header, start, bytes))
         {
             _calls.Continue(call);
             return true;
@@ -337,8 +337,13 @@ internal sealed partial class DatabaseGuard
             return false;
         }
 
-        // If the writer has exited, the next one may have overwritten the frames' headers.
         bool isValid = _tracker.Load() && bytes.Length == _wal.PageSize;
+        if (!CheckFiles())
+        {
+            return false;
+        }
+
+        // If the writer has exited, the next one may have overwritten the frames' headers.
         WalState before = _wal.ReadTransaction(frame, _pages.Transaction);
         if (!_calls.IsHeld(call))
         {
@@ -351,13 +356,9 @@ internal sealed partial class DatabaseGuard
         }
 
         // A checkpoint that was in progress during the last audit may have left foreign pages in the main file.
-        if (Has(Conditions.AuditAtReset) && FindBackfilled() > _backfilledAtAudit)
+        if (_tracker.HasLostFrames || (Has(Conditions.AuditAtReset) && FindBackfilled() > _backfilledAtAudit))
         {
             Set(Conditions.Suspect, true);
-        }
-
-        if (!CheckFiles())
-        {
             return false;
         }
 
@@ -390,9 +391,7 @@ internal sealed partial class DatabaseGuard
             return false;
         }
 
-        // If the previous commit was published, this frame is a transaction of its own.
-        _tracker.ObservePublished();
-        if (!_ledger.HasOpenCommit)
+        if (!IsStillOpen())
         {
             return false;
         }
@@ -400,6 +399,13 @@ internal sealed partial class DatabaseGuard
         _ledger.AddPadding(frame, header);
         _tracker.OnOpened();
         return true;
+    }
+
+    // If a commit was published since the open one began, a frame that looks like part of it is a new transaction.
+    private bool IsStillOpen()
+    {
+        _tracker.ObservePublished();
+        return _ledger.HasOpenCommit;
     }
 
     private void FinishWalCommit(in Exchange commit, bool isAccepted)

@@ -199,13 +199,12 @@ internal sealed partial class DatabaseGuard
             return;
         }
 
-        bool isKnown = _tracker.Observe();
         if (_journal.IsInTransaction && !_journal.IsHot())
         {
             _reports.ReportForeign("lost its rollback journal during a transaction");
         }
 
-        if (CheckFiles())
+        if (TryObserve(out bool isKnown))
         {
             Announce();
             if (isKnown && _ledger.IsStale)
@@ -233,8 +232,7 @@ internal sealed partial class DatabaseGuard
 
         if (IsIdle)
         {
-            _tracker.Observe();
-            if (CheckFiles())
+            if (TryObserve(out _))
             {
                 uint first = _audited + 1;
                 _audited = (uint)Math.Min(_ledger.Pages, _audited + (long)(AuditStepBytes / _ledger.PageSize));
@@ -261,8 +259,11 @@ internal sealed partial class DatabaseGuard
             return false;
         }
 
-        _tracker.Recover();
-        bool isDone = CheckFiles() && (!_journal.IsHot() || _files.Length(FileRole.Main) == 0) && TryFinishWal();
+        bool isDone =
+            TryObserve(out bool isKnown)
+            && isKnown
+            && (!_journal.IsHot() || _files.Length(FileRole.Main) == 0)
+            && TryFinishWal();
         _files.Unlock(SqliteLock.Database);
         return isDone;
     }
@@ -350,9 +351,18 @@ internal sealed partial class DatabaseGuard
         return !HasFailed && !Has(Conditions.Suspect);
     }
 
+    // The audit skips stale pages, and the commits of outside processes make pages stale. So check the files before
+    // looking for such commits, which may be built on a foreign file.
+    private bool TryObserve(out bool isKnown)
+    {
+        _tracker.Load();
+        isKnown = CheckFiles() && _tracker.Observe();
+        return CheckFiles();
+    }
+
     private void BeginFullAudit()
     {
-        _tracker.Observe();
+        _tracker.Load();
         _tracker.HasLostFrames = false;
         _checkpointer.Forget();
         _wal.ForgetIndex();

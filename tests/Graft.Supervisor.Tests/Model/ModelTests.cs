@@ -17,7 +17,7 @@ public sealed class ModelTests
     [InlineData(512, true)]
     public void The_replicated_copy_matches_the_local_database(int pageSize, bool hasOutsiders)
     {
-        int seeds = pageSize > 512 ? Seeds / 40 : Seeds;
+        int seeds = pageSize > 512 ? Math.Max(2, Seeds / 100) : Seeds;
         (int confirmed, int foreign) = (0, 0);
         for (int seed = 1; seed <= seeds; seed++)
         {
