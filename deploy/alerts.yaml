@@ -68,6 +68,12 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.graft_group }} has changed leaders more than three times in 15 minutes" }
 
+      - alert: GraftPreferredNodeNotLeader
+        expr: graft_leader_priority_waiting == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has a higher priority than the leader, but has not taken over" }
+
       - alert: GraftMemberBehind
         expr: graft_member_lag > 10000
         for: 5m

@@ -186,16 +186,7 @@ public sealed class CreatingGroupsTests
     public void A_restarted_node_acknowledges_a_write_only_if_the_group_was_not_deleted(bool isDeleted) =>
         MemoryCluster.Play(async world =>
         {
-            await StartAsync(world);
-            GraftGroup group = await CreateAsync(world.Nodes["a"]);
-            await group.WriteAsync("x"u8.ToArray(), default, CancellationToken.None);
-            await group.Roster.ChangeNowAsync(
-                new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id).Demote(world.Nodes["b"].Id))
-                {
-                    Force = true,
-                }
-            );
-            await world.StopAsync("c");
+            await StopOnlyVoterAsync(world);
             if (isDeleted)
             {
                 await world.Nodes["a"].DeleteGroupAsync(Second, default, CancellationToken.None);
@@ -210,6 +201,19 @@ public sealed class CreatingGroupsTests
             world.Network.Heal("c", "b");
 
             Assert.Equal(isDeleted ? $"{Second} was deleted." : "acknowledged", await write);
+        });
+
+    [Fact]
+    public void A_restarted_node_serves_a_group_although_the_default_group_has_lost_its_quorum() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StopOnlyVoterAsync(world);
+            await world.StopAsync("a");
+            await world.StopAsync("b");
+
+            GraftGroup restarted = (await world.StartAsync("c", "a")).Group(Second);
+
+            Assert.Equal("acknowledged", await TryWriteAsync(restarted));
         });
 
     [Fact]
@@ -376,6 +380,21 @@ public sealed class CreatingGroupsTests
             Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
             await changing;
         });
+
+    // Makes c the only voter of the second group, and stops that node.
+    private static async Task StopOnlyVoterAsync(MemoryCluster world)
+    {
+        await StartAsync(world);
+        GraftGroup group = await CreateAsync(world.Nodes["a"]);
+        await group.WriteAsync("x"u8.ToArray(), default, CancellationToken.None);
+        await group.Roster.ChangeNowAsync(
+            new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id).Demote(world.Nodes["b"].Id))
+            {
+                Force = true,
+            }
+        );
+        await world.StopAsync("c");
+    }
 
     private static async Task<string> TryWriteAsync(GraftGroup group)
     {

@@ -80,9 +80,71 @@ public sealed class LeaderPriorityTests
             }
         });
 
+    [Fact]
+    public void A_node_that_restarts_whenever_it_leads_takes_over_less_and_less_often() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, c: 1);
+            TimeSpan end = world.World.Time.Elapsed + (Delay * 40);
+            int takeovers = 0;
+
+            while (world.World.Time.Elapsed < end)
+            {
+                if (world.Nodes["c"].Group().IsLeader)
+                {
+                    takeovers++;
+                    await world.StopAsync("c");
+                    await world.StartAsync("c", "a");
+                }
+
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
+            }
+
+            // Without a backoff there are about 30. Each of the two other nodes yields at most four times.
+            Assert.InRange(takeovers, 3, 8);
+            Assert.Contains("keeps losing", await ObstacleAsync(world, "c"), StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void The_backoff_of_a_leader_is_limited_and_ends_after_a_stable_period()
+    {
+        var backoff = new TakeoverBackoff();
+        var node = new NodeId(1);
+        Instant now = default;
+
+        foreach (int factor in (int[])[0, 4, 16, 64, 256, 256])
+        {
+            backoff.Record(node, Delay, now);
+            Assert.Equal(Delay * factor, backoff.Until(node) - now);
+            now = backoff.Until(node);
+        }
+
+        now += Delay * 30;
+        backoff.Record(node, Delay, now);
+        Assert.Equal(now, backoff.Until(node));
+    }
+
+    [Fact]
+    public void Metrics_show_the_priority_and_the_wait() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, c: 7);
+            using var seen = new TestMeterListener(world.Nodes["c"].Runtime.Meters);
+
+            await world.World.DelayAsync(Delay / 2);
+            seen.Collect();
+            Assert.Equal(7, seen.Single("graft.leader.priority").Value);
+            Assert.Equal(1, seen.Single("graft.leader.priority.waiting").Value);
+
+            await UntilLeadsAsync(world, "c");
+            await world.World.DelayAsync(Delay);
+            seen.Collect();
+            Assert.Equal(0, seen.Single("graft.leader.priority.waiting").Value);
+        });
+
     [Theory]
     [InlineData("halted", "its state machine has halted")]
-    [InlineData("slow", "")]
+    [InlineData("slow", "it has not caught up")]
     [InlineData("clock", "its clock is ahead")]
     [InlineData("learner", "it is not a voter")]
     [InlineData("draining", "it is shutting down")]

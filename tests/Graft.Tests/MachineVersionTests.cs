@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 using Graft.Tests.Machines;
 
 namespace Graft.Tests;
@@ -112,6 +113,42 @@ public sealed class MachineVersionTests
             node = await world.StartAsync("a");
             Assert.Equal("x", await MemoryCluster.ReadAsync(node));
             Assert.Equal(2, node.Group().ActiveVersion);
+        });
+
+    [Fact]
+    public void A_node_with_older_code_is_not_added_until_it_is_upgraded() =>
+        MemoryCluster.Play(async world =>
+        {
+            Dictionary<string, int> versions = await StartAsync(world, 2);
+            await world.World.DelayAsync(Rounds);
+            versions["d"] = 1;
+
+            IOException refused = await Assert.ThrowsAsync<IOException>(() => world.StartAsync("d", "a"));
+
+            Assert.Contains("supports only versions up to 1", refused.Message, StringComparison.Ordinal);
+            Assert.Equal(3, world.Leader.Group().Members.Members.Length);
+            versions["d"] = 2;
+            GraftNode upgraded = await world.StartAsync("d", "a");
+            await MemoryCluster.ReadAsync(upgraded);
+            Assert.Equal(2, upgraded.Group().ActiveVersion);
+        });
+
+    [Fact]
+    public void A_restored_backup_keeps_the_active_version() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Around = static (name, machine) => new Versioned(machine, name == "a" ? 2 : 1);
+            GraftNode node = await world.StartAsync("a");
+            await world.World.UntilAsync(() => node.Group().ActiveVersion == 2, "version 2 is active");
+            using var backup = new MemoryStream();
+            BackupInfo info = await node.BackupAsync(backup, allowStale: false, CancellationToken.None);
+            backup.Position = 0;
+            BackupRestorer.Restore(backup, info, world.Disks["b"] = new MemoryDisk(), seed: 99, segmentBytes: 1 << 20);
+
+            GraftGroup restored = (await world.StartAsync("b")).Group();
+
+            await world.World.UntilAsync(() => restored.Halted is not null, "the older code halts");
+            Assert.Contains("activated state machine version 2", restored.Halted!.Message, StringComparison.Ordinal);
         });
 
     [Fact]

@@ -6,9 +6,9 @@ namespace Graft.Network;
 /// <summary>The response to <see cref="CallMethod.Describe"/>: one node's view of a group.</summary>
 /// <remarks>
 /// <code>
-/// flags u8 (1 leader, 2 change in progress, 4 deleted) · term varint · [leader u64] · applied varint
+/// flags u8 (1 leader, 2 change in progress, 4 deleted, 8 versioned) · term varint · [leader u64] · applied varint
 /// · membership index varint · membership: length u16, MembershipCodec
-/// · count u16 · per address: node u64, length u8, UTF-8 · session clock varint
+/// · count u16 · per address: node u64, length u8, UTF-8 · session clock varint · [active version varint]
 /// </code>
 /// </remarks>
 /// <param name="Term">The node's current term.</param>
@@ -33,6 +33,7 @@ public sealed record GroupInfo(
     private const byte HasLeader = 1;
     private const byte Changing = 2;
     private const byte Deleted = 4;
+    private const byte Versioned = 8;
 
     /// <summary>Whether the configuration is joint or not yet known to be committed.</summary>
     public bool IsChanging { get; init; }
@@ -49,18 +50,23 @@ public sealed record GroupInfo(
     /// </summary>
     public long SessionClock { get; init; }
 
+    /// <summary>
+    /// The active state machine version. Only nodes receive it. Releases up to 0.2.0 can't parse a response with a
+    /// version, which keeps them from joining a group whose log they couldn't read.
+    /// </summary>
+    internal int ActiveVersion { get; init; }
+
     /// <summary>Serializes the response to its wire format.</summary>
     public byte[] Encode()
     {
         byte[] membership = new byte[MembershipCodec.GetSize(Membership)];
         MembershipCodec.Write(Membership, membership);
         byte[] body = new byte[
-            9 + (4 * WireWriter.VarintBytesMax) + 2 + membership.Length + AddressRows.GetSize(Addresses)
+            9 + (5 * WireWriter.VarintBytesMax) + 2 + membership.Length + AddressRows.GetSize(Addresses)
         ];
         var writer = new WireWriter(body);
-        writer.Write(
-            (byte)((Leader is null ? 0 : HasLeader) | (IsChanging ? Changing : 0) | (IsDeleted ? Deleted : 0))
-        );
+        int flags = (Leader is null ? 0 : HasLeader) | (IsChanging ? Changing : 0) | (IsDeleted ? Deleted : 0);
+        writer.Write((byte)(flags | (ActiveVersion > 0 ? Versioned : 0)));
         writer.WriteVarint(Term.Value);
         if (Leader is { } leader)
         {
@@ -73,6 +79,11 @@ public sealed record GroupInfo(
         writer.Write(membership);
         AddressRows.Write(ref writer, Addresses);
         writer.WriteVarint((ulong)SessionClock);
+        if (ActiveVersion > 0)
+        {
+            writer.WriteVarint((ulong)ActiveVersion);
+        }
+
         return body[..writer.Position];
     }
 
@@ -89,7 +100,7 @@ public sealed record GroupInfo(
         ReadOnlySpan<byte> encoded = reader.ReadBytes(reader.ReadUInt16());
         if (
             reader.HasFailed
-            || flags > (HasLeader | Changing | Deleted)
+            || flags > (HasLeader | Changing | Deleted | Versioned)
             || !MembershipCodec.TryRead(encoded, out Membership membership, out _)
         )
         {
@@ -98,13 +109,15 @@ public sealed record GroupInfo(
 
         ImmutableArray<(NodeId, string)> addresses = AddressRows.Read(ref reader);
         ulong clock = reader.ReadVarint();
-        return reader.HasFailed || reader.Remaining > 0 || clock > long.MaxValue
+        ulong version = (flags & Versioned) != 0 ? reader.ReadVarint() : 0;
+        return reader.HasFailed || reader.Remaining > 0 || clock > long.MaxValue || version > int.MaxValue
             ? null
             : new GroupInfo(term, leader, applied, index, membership, addresses)
             {
                 IsChanging = (flags & Changing) != 0,
                 IsDeleted = (flags & Deleted) != 0,
                 SessionClock = (long)clock,
+                ActiveVersion = (int)version,
             };
     }
 }

@@ -170,6 +170,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["name"] = report.Vitals?.Name,
                 ["version"] = report.Vitals?.Version,
                 ["trouble"] = report.Vitals is { Trouble.Length: > 0 } vitals ? vitals.Trouble : null,
+                ["leader_priority"] = report.Vitals?.LeaderPriority,
                 ["vitals"] = report.Vitals is null ? null : StatusReport.Of(report.Vitals),
             };
 

@@ -242,6 +242,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             );
         }
 
+        if (vitals.LeaderPriorityObstacle.Length > 0)
+        {
+            yield return new ClusterAlarm(
+                $"priority {report.Node}",
+                IsError: false,
+                $"{node.Called} is preferred but is not the leader",
+                vitals.LeaderPriorityObstacle,
+                "graft help leader-priorities"
+            );
+        }
+
         if (vitals.FlushSlow > FlushMax)
         {
             yield return new ClusterAlarm(

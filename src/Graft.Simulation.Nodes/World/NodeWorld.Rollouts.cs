@@ -98,7 +98,7 @@ public sealed partial class NodeWorld
     private async Task UntilPreferredLeadsAsync()
     {
         // The faults may have caused the longest backoff, which exceeds the usual time limit.
-        TimeSpan backoffEnd = _loop.Elapsed + (PriorityDelay * LeadershipClaim.BackoffMax);
+        TimeSpan backoffEnd = _loop.Elapsed + (PriorityDelay * TakeoverBackoff.Max);
         while (!PreferredLeads() && _loop.Elapsed < backoffEnd)
         {
             await DelayAsync(PriorityDelay);

@@ -239,7 +239,8 @@ internal sealed partial class GroupActor
         _leadership.TransferAsync(target, timeout, isLeaving);
 
     /// <inheritdoc cref="Leadership.YieldAsync"/>
-    internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term) => _leadership.YieldAsync(claimant, term);
+    internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term, TimeSpan delay) =>
+        _leadership.YieldAsync(claimant, term, delay);
 
     /// <inheritdoc cref="Leadership.LastRequested"/>
     internal RequestedTransfer? LastRequestedTransfer => _leadership.LastRequested;

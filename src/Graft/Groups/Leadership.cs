@@ -19,6 +19,7 @@ internal sealed class Leadership(
 {
     private static readonly CancellationToken Cancelled = new(canceled: true);
 
+    private readonly TakeoverBackoff _takeovers = new();
     private CancellationTokenSource? _leading;
     private CancellationTokenSource? _inTouch;
     private CancellationTokenSource? _reign;
@@ -122,8 +123,9 @@ internal sealed class Leadership(
     /// <summary>Transfers leadership to a voter that has a higher priority, unless that would disrupt work.</summary>
     /// <param name="claimant">The voter.</param>
     /// <param name="term">The term for which the voter has checked that no requested transfer is undone.</param>
+    /// <param name="delay">This node's priority delay, which is the unit of the backoff.</param>
     /// <returns>Null once the transfer has finished, with any outcome; otherwise the reason for the refusal.</returns>
-    internal async Task<string?> YieldAsync(NodeId claimant, Term term)
+    internal async Task<string?> YieldAsync(NodeId claimant, Term term, TimeSpan delay)
     {
         var finished = new TaskCompletionSource<TransferResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         string? refusal = await inbox.InvokeAsync<string?>(
@@ -131,6 +133,9 @@ internal sealed class Leadership(
             {
                 string? reason =
                     core.Role != Role.Leader || core.Term != term ? "the leader has just changed"
+                    : _takeovers.Until(claimant) is var until && now < until
+                        ? "it keeps losing leadership after taking over; the leader accepts another takeover in "
+                            + $"{(long)Math.Ceiling((until - now).TotalSeconds)} s"
                     : Deferral.HasLongWrite ? "the leader is executing a long write"
                     : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex
                         ? "a membership change is in progress"
@@ -143,6 +148,7 @@ internal sealed class Leadership(
                 if (reason is null)
                 {
                     (_transfer, _isTransferRequested) = (finished, false);
+                    _takeovers.Record(claimant, delay, now);
                 }
 
                 done.SetResult(reason);

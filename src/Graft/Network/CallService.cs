@@ -76,7 +76,7 @@ internal sealed class CallService(
             {
                 CallMethod.Write => await WriteAsync(group, request, cancellation),
                 CallMethod.Read => await ReadAsync(group, request, cancellation),
-                CallMethod.Describe => Done((await group.DescribeAsync()).Encode()) with { ChangedNothing = true },
+                CallMethod.Describe => await DescribeAsync(group, request),
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
                     WriteReply.Encode(
                         await leaderRequests.RequestAsync(
@@ -260,6 +260,14 @@ internal sealed class CallService(
                 ChangedNothing = true,
             }
             : Malformed("a node's check before a switch to effects replication");
+
+    // Released clients can't parse a response that has a version.
+    private static async ValueTask<CallReply> DescribeAsync(GroupActor group, CallRequest request)
+    {
+        GroupInfo info = await group.DescribeAsync();
+        info = request.Caller.Node is null ? info : info with { ActiveVersion = group.ActiveVersion };
+        return Done(info.Encode()) with { ChangedNothing = true };
+    }
 
     private async ValueTask<CallReply> YieldLeadershipAsync(GroupActor group, CallRequest request)
     {

@@ -94,6 +94,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             stopping
         );
         _leaving = new Leaving(runtime, _leaderRequests);
+        runtime.Meters.PriorityOf = _priorities.StateOf;
         runtime.Meters.CertificateTime = () =>
             CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
         runtime.Callbacks.Failed = OnOver;

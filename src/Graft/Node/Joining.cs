@@ -142,7 +142,7 @@ internal sealed partial class Joining(
             if (!isAdded)
             {
                 KnowMembersOf(group.View);
-                (isAdded, progress) = await TryAddAsync(group.Id, address, learned, cancellation);
+                (isAdded, progress) = await TryAddAsync(group, address, learned, cancellation);
             }
 
             if (isAdded && group.View.Leader is not null)
@@ -222,13 +222,14 @@ internal sealed partial class Joining(
     }
 
     private async Task<(bool IsAdded, string Progress)> TryAddAsync(
-        GroupId group,
+        GroupActor local,
         NodeAddress address,
         Action<NodeId, NodeAddress> learned,
         CancellationToken cancellation
     )
     {
         _isRejected = false;
+        GroupId group = local.Id;
         (GroupInfo? info, string progress) = await DescribeAsync(group, learned, cancellation);
         if (info is null)
         {
@@ -243,6 +244,16 @@ internal sealed partial class Joining(
             return (
                 !info.IsChanging || Planted.JoinedUncommitted,
                 info.IsChanging ? "The node is being added as a member." : "The node is a member and is catching up."
+            );
+        }
+
+        // The node would halt, and as a voter would then reduce the group's fault tolerance.
+        if (info.ActiveVersion > local.SupportedVersion && options.JoinAs != MemberKind.Witness)
+        {
+            throw new IOException(
+                $"{self} cannot join {group}: the group has activated state machine version {info.ActiveVersion}, but "
+                    + $"the application on this node supports only versions up to {local.SupportedVersion}. Upgrade "
+                    + "the application and start the node again."
             );
         }
 

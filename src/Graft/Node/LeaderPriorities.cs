@@ -73,7 +73,11 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
     internal async Task<string?> YieldAsync(GroupActor group, NodeId claimant, Term term, int priority) =>
         !Outranks(priority, options.LeaderPriority) ? "the leader's priority is not lower"
         : group.Id == options.DependentGroup ? "the leader moves this group only together with the default group"
-        : await group.YieldLeadershipAsync(claimant, term);
+        : await group.YieldLeadershipAsync(claimant, term, options.LeaderPriorityDelay);
+
+    /// <summary>Returns the priority, and whether this node is waiting to take over the given group.</summary>
+    internal (int Priority, bool IsWaiting) StateOf(GroupId group) =>
+        (options.LeaderPriority, _claims.GetValueOrDefault(group) is { Obstacle.Length: > 0 });
 
     /// <summary>Adds the priority, and its effect on the default group, to a health report.</summary>
     internal NodeVitals Describe(NodeVitals vitals) =>

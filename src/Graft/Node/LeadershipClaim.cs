@@ -22,16 +22,6 @@ internal sealed class LeadershipClaim(
     Func<string?> whyNotLead
 )
 {
-    /// <summary>
-    /// The largest factor by which the backoff extends <see cref="NodeOptions.LeaderPriorityDelay"/>.
-    /// </summary>
-    internal const int BackoffMax = 256;
-
-    private const int BackoffStep = 4;
-
-    // The backoff is reset after this node has led for this many delays.
-    private const int StableDelays = 30;
-
     // For this many delays, a voter with an even higher priority may go first.
     private const int DeferredDelays = 3;
 
@@ -41,6 +31,9 @@ internal sealed class LeadershipClaim(
     // Since when the leader has been the same and, on a follower, nothing has prevented a takeover.
     private Instant _since;
     private int _backoff = 1;
+
+    // Why the last attempt under this leader failed. Reported until the next attempt, instead of a countdown.
+    private string _refusal = "";
     private bool _hasClaimed;
     private bool _hasQueried;
     private bool _isOutranked;
@@ -78,11 +71,12 @@ internal sealed class LeadershipClaim(
         if (_observed != (reign, view.Term))
         {
             (_observed, _since, _hasQueried, _isOutranked) = ((reign, view.Term), Now, false, false);
+            _refusal = "";
         }
 
         if (view.Role == Role.Leader)
         {
-            if (Now - _since >= options.LeaderPriorityDelay * StableDelays)
+            if (Now - _since >= options.LeaderPriorityDelay * TakeoverBackoff.StableDelays)
             {
                 (_backoff, _hasClaimed) = (1, false);
             }
@@ -92,7 +86,7 @@ internal sealed class LeadershipClaim(
 
         if (_hasClaimed)
         {
-            (_backoff, _hasClaimed) = (Math.Min(_backoff * BackoffStep, BackoffMax), false);
+            (_backoff, _hasClaimed) = (Math.Min(_backoff * TakeoverBackoff.Step, TakeoverBackoff.Max), false);
         }
 
         if (view.Leader is not { } leader)
@@ -126,6 +120,12 @@ internal sealed class LeadershipClaim(
         return (obstacle, false);
     }
 
+    private (string Obstacle, bool IsContender) Refused(string reason)
+    {
+        _refusal = reason;
+        return StartOver(reason);
+    }
+
     private (string Obstacle, bool IsContender)? WhyWait(NodeId leader)
     {
         Instant paused = Instant.Later(
@@ -140,6 +140,7 @@ internal sealed class LeadershipClaim(
                 )
             : Now >= due ? null
             : _backoff > 1 ? ($"it lost leadership soon after its last takeover; it retries in {Until(due)}", false)
+            : _refusal.Length > 0 ? (_refusal, false)
             : ($"it takes over in {Until(due)} if it stays healthy", true);
     }
 
@@ -154,7 +155,7 @@ internal sealed class LeadershipClaim(
         (string? obstacle, bool hasRival) = await QueryVotersAsync(view, leader, stopping);
         if (_isOutranked || obstacle is not null)
         {
-            return StartOver(obstacle ?? "");
+            return Refused(obstacle ?? "");
         }
 
         if (WhyWait(leader) is { } paused)
@@ -170,10 +171,10 @@ internal sealed class LeadershipClaim(
         // Writes pause during a transfer until the target has caught up, so first show that this takes little time.
         if (!await KeepsUpAsync(group, stopping) || !await IsDependentGroupReadyAsync(stopping))
         {
-            return StartOver("it has not caught up with the leader");
+            return Refused("it has not caught up with the leader");
         }
 
-        return StartOver(whyNotLead() ?? await RequestAsync(leader, view.Term));
+        return Refused(whyNotLead() ?? await RequestAsync(leader, view.Term));
     }
 
     private async Task<(string? Obstacle, bool HasRival)> QueryVotersAsync(

@@ -25,6 +25,15 @@ internal sealed class NodeGauges
             PublishCounters(group);
             return group.View.Role == Role.Leader ? 1 : 0;
         });
+        Gauge("graft.leader.priority", "{priority}", "This node's leader priority.", group =>
+            _meters.PriorityOf?.Invoke(group.Id).Priority ?? 0
+        );
+        Gauge(
+            "graft.leader.priority.waiting",
+            "{group}",
+            "1 if this node has a higher priority than the leader and has not taken over, else 0.",
+            group => _meters.PriorityOf?.Invoke(group.Id) is { IsWaiting: true } ? 1 : 0
+        );
         Gauge("graft.group.led", "{group}", "1 if this node knows the leader of the group, else 0.", static group =>
             group.View.Leader is null ? 0 : 1
         );

@@ -8,7 +8,11 @@ namespace Graft;
 /// </summary>
 internal sealed partial class NodeRuntime
 {
+    // For this many election timeouts, a restored group that has a leader waits for the default group to get one.
+    private const int OutageElections = 10;
+
     private static readonly TimeSpan ConfirmPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ConfirmTimeoutMax = TimeSpan.FromSeconds(16);
 
     private readonly List<Task> _deleting = [];
 
@@ -29,30 +33,75 @@ internal sealed partial class NodeRuntime
 
     /// <summary>
     /// Waits until this node has applied every deletion that preceded its start, and then releases the commands of the
-    /// groups that remain (docs/internals/node.md, G8).
+    /// groups that remain. An outage of the default group delays the others only briefly (docs/internals/node.md, G8).
     /// </summary>
     internal async Task ConfirmGroupsAsync(GroupActor[] restored, CancellationToken stopping)
     {
+        List<GroupActor> held = [.. restored];
+        SortedDictionary<GroupId, Instant> ledSince = [];
+        TimeSpan timeout = SettlePause;
+
         // A node that can't apply the default group's log would wait forever, so it serves its groups unconfirmed.
         while (
-            restored.Length > 0
+            held.Count > 0
             && Find(GroupRegistry.First)
                 is { IsStopped: false, View: { IsWitness: false, Halted: null, Removed: null } } first
         )
         {
             try
             {
-                await ReadGroupsAsync(first, SettlePause, stopping);
+                await ReadGroupsAsync(first, timeout, stopping);
                 break;
             }
             catch (GraftException)
             {
                 await Task.Delay(ConfirmPause, Clock.Time, stopping);
             }
+
+            if (first.View.Leader is null)
+            {
+                timeout = SettlePause;
+                held.RemoveAll(group => TryReleaseUnconfirmed(group, ledSince));
+            }
+            else
+            {
+                // Each read has a later index to wait for, so the timeout must come to exceed this node's apply lag.
+                timeout = timeout < ConfirmTimeoutMax ? timeout * 2 : timeout;
+                ledSince.Clear();
+            }
         }
 
-        // A deleted group rejects its commands when it stops.
-        foreach (GroupActor group in restored.Where(group => !_catalog.IsDeletionLogged(group.Id)))
+        held.ForEach(ReleaseUnlessDeleted);
+    }
+
+    // Time without a leader doesn't count: when a whole cluster starts, all groups elect one at about the same time.
+    private bool TryReleaseUnconfirmed(GroupActor group, SortedDictionary<GroupId, Instant> ledSince)
+    {
+        if (group.View.Leader is null)
+        {
+            ledSince.Remove(group.Id);
+            return false;
+        }
+
+        ledSince.TryAdd(group.Id, Clock.Now);
+        if (Clock.Now - ledSince[group.Id] < group.ElectionTimeout * OutageElections)
+        {
+            return false;
+        }
+
+        Events?.Noted(
+            group.Id,
+            $"The node can't confirm that the group still exists, because {GroupRegistry.First} has no leader. "
+                + "Writes are accepted again, and are discarded if the group was deleted while this node was down."
+        );
+        ReleaseUnlessDeleted(group);
+        return true;
+    }
+
+    // A deleted group rejects its commands when it stops.
+    private void ReleaseUnlessDeleted(GroupActor group)
+    {
+        if (!_catalog.IsDeletionLogged(group.Id))
         {
             group.ReleaseCommands();
         }

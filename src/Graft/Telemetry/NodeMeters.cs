@@ -181,6 +181,9 @@ internal sealed class NodeMeters : IDisposable
     /// <summary>Returns the remaining validity of the node's certificate, or null if there is none.</summary>
     internal Func<TimeSpan?>? CertificateTime { get; set; }
 
+    /// <summary>Returns the node's leader priority, and whether the node is waiting to take over a group.</summary>
+    internal Func<GroupId, (int Priority, bool IsWaiting)>? PriorityOf { get; set; }
+
     public void Dispose() => _meter.Dispose();
 
     private Histogram<double> Durations(string name, string description) =>

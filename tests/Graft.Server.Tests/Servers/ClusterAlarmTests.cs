@@ -36,6 +36,26 @@ public sealed class ClusterAlarmTests
         Assert.Equal((string?)first["since"], (string?)later["alarms"]![0]!["since"]);
     }
 
+    [Fact]
+    public async Task A_preferred_node_that_is_not_the_leader_is_reported()
+    {
+        await using TestServer leader = await TestServer.StartAsync(TestServer.BeCalm);
+        await using TestServer preferred = await TestServer.StartAsync(
+            static options =>
+            {
+                TestServer.BeCalm(options);
+                options.ConfigureNode += static node =>
+                    (node.LeaderPriority, node.LeaderPriorityDelay) = (7, TimeSpan.FromHours(1));
+            },
+            leader
+        );
+
+        await UntilAsync(leader, cluster => Ids(cluster).Contains($"priority {preferred.Server.Node.Id}"));
+
+        string all = await preferred.Client.GetAsync("/api/v1/cluster?scope=all");
+        Assert.Contains("\"leader_priority\":7", all, StringComparison.Ordinal);
+    }
+
     private static string[] Ids(JsonNode cluster) =>
         [.. cluster["alarms"]!.AsArray().Select(static alarm => (string)alarm!["id"]!)];
 

@@ -105,6 +105,7 @@ export default function node(page) {
                     ['Leader', own.leader ? nodeName(member(own.leader)) : 'unknown'],
                     ['Term', count(own.term)],
                     ['Applied index', count(own.applied)],
+                    ['Leader priority', String(own.leader_priority ?? 'unknown')],
                     ['Version', own.version],
                     ['Updated', when(all.at)],
                   ])),
