@@ -85,7 +85,7 @@ internal sealed class EventBroadcaster
             while (true)
             {
                 // Get the signal first, so that an event or a cancellation after the checks is not missed.
-                Task signal = reader.NextSignal();
+                Task signal = reader.NextSignalAsync();
                 cancellation.ThrowIfCancellationRequested();
                 if (Take(reader, out bool isCompleted) is { } next)
                 {
@@ -166,7 +166,7 @@ internal sealed class EventBroadcaster
                 : null;
         }
 
-        internal Task NextSignal()
+        internal Task NextSignalAsync()
         {
             var signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _signal, signal);
