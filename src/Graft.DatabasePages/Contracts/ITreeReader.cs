@@ -16,7 +16,7 @@ internal interface ITreeReader
     bool TryFind(TreePath path, out TreeEntry entry);
 
     /// <summary>
-    /// Lists a directory in the byte order of its names, or the roots for the empty path. Any other path has no entries.
+    /// Lists a directory in the byte order of its names, or the roots for the empty path. Other paths have no entries.
     /// </summary>
     IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory);
 

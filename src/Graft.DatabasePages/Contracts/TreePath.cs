@@ -4,7 +4,7 @@ using Graft.Consensus;
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// A path in the replicated tree, such as <c>root/a/b</c>, compared by value. The empty path is the parent of the roots.
+/// A path in the replicated tree, such as <c>root/a/b</c>, compared by value. The empty path is the roots' parent.
 /// </summary>
 /// <param name="Bytes">The components, separated by slashes. As on Linux, they need not be valid UTF-8.</param>
 internal readonly record struct TreePath(ReadOnlyMemory<byte> Bytes)

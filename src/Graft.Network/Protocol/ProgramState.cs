@@ -1,12 +1,12 @@
 namespace Graft.Network;
 
-/// <summary>The state of the <c>graft run</c> application on one machine. The values are part of the protocol.</summary>
+/// <summary>The state of the <c>graft run</c> application on one machine. Values are part of the protocol.</summary>
 internal enum ProgramState : byte
 {
     /// <summary>This machine isn't the leader.</summary>
     Standby = 0,
 
-    /// <summary>This machine is the leader, but must wait for other machines before the application can start.</summary>
+    /// <summary>This machine is the leader, but must wait for other machines before the application starts.</summary>
     Waiting = 1,
 
     /// <summary>The application is starting, and hasn't passed a health check yet.</summary>
