@@ -213,7 +213,10 @@ internal sealed class ProgramNode : IAsyncDisposable
         _switching = _switch.RunAsync(_stop.Token);
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
-        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger);
+        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger)
+        {
+            DescribeUpgrade = () => _switch.Waiting,
+        };
         var runner = new ProgramRunner(_options, pages, _files, _directories, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),

@@ -21,11 +21,11 @@ public sealed class HistoryTests
     [InlineData(5)]
     [InlineData(6)]
     [InlineData(7, 0)]
-    [InlineData(8, 0)]
     [InlineData(9, 40)]
-    [InlineData(10, 80)]
-    [InlineData(11, 120)]
     [InlineData(12, 160)]
+    [InlineData(8, 0, Traits = ["Tier", "All"])]
+    [InlineData(10, 80, Traits = ["Tier", "All"])]
+    [InlineData(11, 120, Traits = ["Tier", "All"])]
     public async Task All_replicas_match_the_model_across_restarts_and_snapshots(
         ulong seed,
         int switchAt = int.MaxValue
@@ -80,8 +80,8 @@ public sealed class HistoryTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    [InlineData(5, 150)]
-    [InlineData(6, 220)]
+    [InlineData(5, 150, Traits = ["Tier", "All"])]
+    [InlineData(6, 220, Traits = ["Tier", "All"])]
     public async Task Power_loss_leaves_a_committed_state_and_log_replay_restores_the_rest(
         ulong seed,
         int switchAt = int.MaxValue
@@ -136,7 +136,7 @@ public sealed class HistoryTests
 
     [Theory]
     [InlineData(1, false)]
-    [InlineData(2, false)]
+    [InlineData(2, false, Traits = ["Tier", "All"])]
     [InlineData(3, true)]
     public async Task Power_loss_at_any_write_or_fsync_of_the_switch_leaves_a_state_that_reaches_the_same_digest(
         ulong seed,

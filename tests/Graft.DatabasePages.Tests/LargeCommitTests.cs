@@ -14,7 +14,7 @@ public sealed class LargeCommitTests
     private const int MessagePages = 256;
 
     [Theory]
-    [InlineData(10_000, false)]
+    [InlineData(10_000, false, Traits = ["Tier", "All"])]
     [InlineData(10_000, true)]
     public async Task A_transaction_takes_as_little_memory_as_one_of_its_parts(int size, bool hasTree)
     {

@@ -8,6 +8,7 @@ namespace Graft.DatabasePages.Tests;
 /// Measures one replica on the real disk. <c>GRAFT_TREE_FILES</c> sets the number of small files, and
 /// <c>GRAFT_TREE_MB</c> the size of one large file.
 /// </summary>
+[Trait("Tier", "All")]
 [Collection(nameof(LargeCommitTests))]
 public sealed class LargeTreeTests(ITestOutputHelper output) : IDisposable
 {

@@ -247,7 +247,11 @@ internal sealed class TreeReplica : IPageReplica
         return StateDigest.Of(StateDigest.Of(bytes.ToArray()));
     }
 
-    public void Dispose() => _store.Dispose();
+    public void Dispose()
+    {
+        _store.Dispose();
+        _pin.Dispose();
+    }
 
     public void Destroy()
     {

@@ -31,6 +31,9 @@ internal sealed class ProgramPlacement(
         .. options.Databases.Where(static each => TreePath.Of(each.Name).IsRoot),
     ];
 
+    /// <summary>Returns what the switch to the tree is waiting for, or an empty string.</summary>
+    internal Func<string>? DescribeUpgrade { get; init; }
+
     /// <summary>Whether the default group's leader is another node that can run the application.</summary>
     /// <remarks>A node started with <c>graft start</c> can't, and is not a voter in the page group.</remarks>
     internal bool IsLedElsewhere() => _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
@@ -60,7 +63,7 @@ internal sealed class ProgramPlacement(
         {
             throw new IOException(
                 "--files requires all nodes to be running version 0.3.0 or later. Finish the upgrade, or start this "
-                    + "node without --files until then."
+                    + $"node without --files until then. {DescribeUpgrade?.Invoke()}".TrimEnd()
             );
         }
 
