@@ -96,12 +96,18 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "A webhook has stopped, is lagging or keeps failing: run graft webhook list" }
 
-      # The next four rules apply only to graft run. A repair or a restore doesn't count as an outage.
+      # The next five rules apply only to graft run. A repair or a restore counts as an outage only after 15 minutes.
       - alert: GraftApplicationDown
         expr: max by (job) (graft_program_up + graft_program_maintenance) == 0
         for: 1m
         labels: { severity: page }
         annotations: { summary: "The application isn't healthy on any machine: run graft doctor" }
+
+      - alert: GraftApplicationStopped
+        expr: max by (job) (graft_program_up) == 0
+        for: 15m
+        labels: { severity: page }
+        annotations: { summary: "The application has been down for 15 minutes, possibly for maintenance: run graft status" }
 
       - alert: GraftApplicationCrashLoop
         expr: sum by (job) (increase(graft_program_restarts_total[15m])) > 2

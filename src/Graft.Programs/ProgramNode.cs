@@ -285,7 +285,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private NodeVitals Describe(NodeVitals vitals)
     {
         vitals = vitals with { IsProgramUp = IsUp, Program = Path.GetFileName(_options.Command[0]) };
-        vitals = _health.Describe(vitals);
+        vitals = PageGroupHealth.AddTo(_health.Describe(vitals), _pages?.Halted?.Message, _pages?.Divergence);
         if (_host is not { } host)
         {
             return vitals;

@@ -22,7 +22,7 @@ public sealed class TrialTests : IDisposable
         TrialPlan plan = Read("--database", "data/a.db", "--listen", ":8000=8001", "--health", "/up");
         NodeAddress[] cluster = [new("127.0.0.1", 1), new("127.0.0.1", 2), new("127.0.0.1", 3)];
 
-        string[] arguments = plan.ArgumentsOf(1, "n2", "d2", cluster);
+        string[] arguments = plan.ArgumentsOf(1, "n2", "d2", cluster, static text => text);
         NodeStart start = RunVerb.Read(GraftProgram.Read(arguments, new TestTerminal().Terminal));
 
         Assert.Equal(
@@ -61,6 +61,33 @@ public sealed class TrialTests : IDisposable
         );
     }
 
+    [Theory]
+    [InlineData("data/uploads/a.jpg", true)]
+    [InlineData("data/cache/page", false)]
+    [InlineData("data.txt", false)]
+    public void Standbys_get_a_copy_of_every_file_that_is_not_replicated(string path, bool isReplicated)
+    {
+        TrialPlan plan = Read("--files", "data", "--exclude", "cache");
+
+        Assert.Equal(isReplicated, plan.IsReplicated(Path.Join(plan.Source, path)));
+    }
+
+    [Theory]
+    [InlineData("SITE/manage.py", "/copy/manage.py")]
+    [InlineData("--db=SITE/a.db SITE", "--db=/copy/a.db /copy")]
+    [InlineData("sqlite:///SITE/a.db", "sqlite:////copy/a.db")]
+    [InlineData("/bin:SITE-link/venv/bin", "/bin:/copy/venv/bin")]
+    [InlineData("SITE2/a.db /oldSITE", null)]
+    public void Absolute_paths_of_the_original_lead_to_the_copy(string text, string? expected)
+    {
+        Prerequisite.RequireLinuxX64();
+        TrialPlan plan = Read("--database", "a.db");
+        string alias = Directory.CreateSymbolicLink($"{plan.Source}-link", plan.Source).FullName;
+        text = text.Replace("SITE", plan.Source, StringComparison.Ordinal);
+
+        Assert.Equal(expected ?? text, plan.Relocate(text, "/copy", alias));
+    }
+
     [Fact]
     public void Links_in_a_copy_never_lead_back_into_the_original()
     {
@@ -75,7 +102,7 @@ public sealed class TrialTests : IDisposable
 
         new TrialCopy(Site, [copy]).CopyTo(
             copy,
-            path => TrialCopy.IsCovered(path, [Path.Join(Site, "a.db")]),
+            Read("--database", "a.db").IsReplicated,
             TestContext.Current.CancellationToken
         );
         File.AppendAllText(Path.Join(copy, "data", "parent", "absolute"), " and changed");

@@ -1,5 +1,4 @@
 using System.Text;
-using Graft.Programs;
 using Graft.Supervisor;
 
 namespace Graft.Cli;
@@ -14,13 +13,6 @@ internal sealed class TrialCopy(string source, IReadOnlyList<string> skipped)
     /// <summary>Returns a path relative to a directory, or null if the path leads out of the directory.</summary>
     internal static string? Inside(string directory, string path) =>
         Path.GetRelativePath(directory, path) is var relative && relative.Split('/')[0] != ".." ? relative : null;
-
-    /// <summary>Whether a path is one of the replicated paths, a database's sidecar, or inside a directory.</summary>
-    internal static bool IsCovered(string path, IEnumerable<string> replicated) =>
-        replicated.Any(root =>
-            Inside(root, path) is not null
-            || Array.Exists(ProgramDatabase.SidecarSuffixes, suffix => path == root + suffix)
-        );
 
     /// <summary>Returns the size of one copy, or any larger number than the limit as soon as it is exceeded.</summary>
     internal long Measure(long limit, CancellationToken cancellation)

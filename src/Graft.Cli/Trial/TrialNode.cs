@@ -31,11 +31,18 @@ internal sealed class TrialNode(string name, NodeAddress address, string root)
     internal int? ExitCode => _process is { HasExited: true } process ? process.ExitCode : null;
 
     /// <param name="arguments">The arguments of <c>graft</c>.</param>
+    /// <param name="relocate">Redirects the paths in an environment variable to this node's copy.</param>
     /// <param name="print">Receives each line of the node's and the application's output.</param>
-    internal void Start(IEnumerable<string> arguments, Action<string> print)
+    internal void Start(IEnumerable<string> arguments, Func<string, string> relocate, Action<string> print)
     {
         ProcessStartInfo start = DemoNode.OwnProcess(arguments);
         start.WorkingDirectory = WorkingDirectory;
+        foreach ((string variable, string? value) in start.Environment.ToArray())
+        {
+            // The temporary directory holds sockets, whose paths must stay short.
+            start.Environment[variable] = value is null || variable == "TMPDIR" ? value : relocate(value);
+        }
+
         start.Environment["PWD"] = WorkingDirectory;
         _process = Process.Start(start) ?? throw new IOException($"Failed to start the process for {name}.");
         _process.OutputDataReceived += Print;

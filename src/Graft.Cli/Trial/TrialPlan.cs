@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
+using System.Text.RegularExpressions;
 using Graft.Network;
 using Graft.Programs;
 using Graft.Supervisor;
@@ -15,11 +17,11 @@ internal sealed class TrialPlan
     internal const int NodeCount = 3;
 
     // Any other option describes a real machine or cluster.
-    private static readonly string[] PathOptions = ["--database", "--files"];
     private static readonly string[] ListenOptions = ["--listen", "--listen-proxy", "--listen-bytes"];
     private static readonly string[] PassedOptions =
     [
-        .. PathOptions,
+        "--database",
+        "--files",
         "--exclude",
         "--health",
         "--health-grace",
@@ -31,16 +33,19 @@ internal sealed class TrialPlan
 
     private readonly OptionResult[] _typed;
     private readonly IReadOnlyList<string> _command;
+    private readonly ExcludePatterns _excludes;
+    private readonly string[] _databases;
+    private readonly ProgramRoot[] _roots;
     private readonly List<(string Option, ListenRule[] Rules)> _listeners = [];
 
     /// <param name="typed">The command line, whose values have been validated.</param>
-    /// <param name="command">The application's command.</param>
+    /// <param name="program">The application's options.</param>
     /// <param name="source">The working directory.</param>
     /// <param name="isFree">Whether a local port is free.</param>
     /// <exception cref="FailureException">The command line can't be used for a trial.</exception>
-    internal TrialPlan(ParseResult typed, IReadOnlyList<string> command, string source, Func<IPEndPoint, bool> isFree)
+    internal TrialPlan(ParseResult typed, ProgramOptions program, string source, Func<IPEndPoint, bool> isFree)
     {
-        (_command, Source) = (command, PhysicalPath.Resolve(source));
+        (_command, Source) = (program.Command, PhysicalPath.Resolve(source));
         _typed =
         [
             .. typed
@@ -54,15 +59,17 @@ internal sealed class TrialPlan
             throw Failure.Usage($"{other.Option.Name} can't be used with {Flag}, which sets up its own local cluster");
         }
 
-        Replicated = [.. PathOptions.SelectMany(option => ValuesOf(option).Select(path => Resolve(option, path)))];
+        _excludes = ExcludePatterns.Parse(program.Excludes);
+        _databases = [.. ValuesOf("--database").Select(path => Resolve("--database", path))];
+        _roots =
+        [
+            .. ValuesOf("--files").Zip(program.Roots, (path, root) => root with { Path = Resolve("--files", path) }),
+        ];
         ChoosePorts(isFree);
     }
 
     /// <summary>The directory to copy.</summary>
     internal string Source { get; }
-
-    /// <summary>The real paths of the databases and directories that the nodes replicate.</summary>
-    internal IReadOnlyList<string> Replicated { get; }
 
     /// <summary>Whether a port can be bound now.</summary>
     internal static bool IsFree(IPEndPoint endPoint)
@@ -77,6 +84,35 @@ internal sealed class TrialPlan
         {
             return false;
         }
+    }
+
+    /// <summary>Whether the nodes replicate the file with this real path, or the database that it belongs to.</summary>
+    internal bool IsReplicated(string path) =>
+        _databases.Any(database => ProgramDatabase.SidecarSuffixes.Append("").Any(suffix => path == database + suffix))
+        || _roots.Any(root =>
+            TrialCopy.Inside(root.Path, path) is { } relative
+            && !_excludes.IsExcludedInTree(Encoding.UTF8.GetBytes($"{root.Name}/{relative}"), isDirectory: false)
+        );
+
+    /// <summary>
+    /// Redirects the absolute paths in an argument or an environment variable from the original directory to a copy.
+    /// </summary>
+    /// <param name="text">The argument or value.</param>
+    /// <param name="copy">The copy.</param>
+    /// <param name="alias">Another path of the original, such as the shell's PWD with its symbolic links.</param>
+    internal string Relocate(string text, string copy, string? alias)
+    {
+        string original = Regex.Escape(Source);
+        if (alias is ['/', _, ..] && PhysicalPath.Resolve(alias) == Source)
+        {
+            original += $"|{Regex.Escape(alias.TrimEnd('/'))}";
+        }
+
+        // Match whole components only, but allow URLs such as sqlite:////srv/site/db.
+        string pattern = $@"(?<![\w.~-])(?:{original})(?![\w.~-])";
+        return Source == "/"
+            ? text
+            : Regex.Replace(text, pattern, _ => copy, RegexOptions.None, TimeSpan.FromSeconds(10));
     }
 
     /// <summary>Returns the values that were specified for an option.</summary>
@@ -96,7 +132,13 @@ internal sealed class TrialPlan
         );
 
     /// <summary>Returns a node's arguments.</summary>
-    internal string[] ArgumentsOf(int node, string name, string data, IReadOnlyList<NodeAddress> cluster) =>
+    internal string[] ArgumentsOf(
+        int node,
+        string name,
+        string data,
+        IReadOnlyList<NodeAddress> cluster,
+        Func<string, string> relocate
+    ) =>
         [
             VerbNames.Run,
             cluster[node].ToString(),
@@ -111,7 +153,7 @@ internal sealed class TrialPlan
             .. PassedOptions.SelectMany(option => ValuesOf(option).Select(value => $"{option}={value}")),
             .. _listeners.SelectMany(listener => (string[])[listener.Option, listener.Rules[node].ToString()]),
             "--",
-            .. _command,
+            .. _command.Select(relocate),
         ];
 
     private string Resolve(string option, string path)

@@ -105,11 +105,7 @@ internal sealed class TrialRun
             // As on real machines, only the first node has data. The others get theirs through replication.
             foreach (TrialNode node in _nodes)
             {
-                copy.CopyTo(
-                    node.WorkingDirectory,
-                    path => node != _nodes[0] && TrialCopy.IsCovered(path, _plan.Replicated),
-                    cancellation
-                );
+                copy.CopyTo(node.WorkingDirectory, path => node != _nodes[0] && _plan.IsReplicated(path), cancellation);
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -136,8 +132,13 @@ internal sealed class TrialRun
         }
     }
 
-    private void Start(TrialNode node) =>
-        node.Start(_plan.ArgumentsOf(Array.IndexOf(_nodes, node), node.Name, node.DataDirectory, Addresses), Print);
+    private void Start(TrialNode node)
+    {
+        int position = Array.IndexOf(_nodes, node);
+        node.Start(_plan.ArgumentsOf(position, node.Name, node.DataDirectory, Addresses, Relocate), Relocate, Print);
+
+        string Relocate(string text) => _plan.Relocate(text, node.WorkingDirectory, _run.Terminal.Variable("PWD"));
+    }
 
     private void PrintSummary()
     {

@@ -37,9 +37,9 @@ internal static class ExecVerb
                 "The command, such as a migration, can write to the application's databases, and",
                 "its commits are replicated. If the application is running on another machine,",
                 "graft exec prints a notice and exits with code 0 without running the command,",
-                "so you can use the same crontab on every machine.",
-                "If the application keeps failing, the command runs on this machine while the",
-                "application is stopped. With -q, a standby skips the command even then.",
+                "so you can use the same crontab on every machine. Add -q in a crontab.",
+                "Without -q, if the application keeps failing, any machine runs the command",
+                "and keeps the application stopped meanwhile.",
                 "Only the application's user and root can use graft exec. The command runs as",
                 "the application's user.",
             ],
@@ -58,7 +58,7 @@ internal static class ExecVerb
             );
         }
 
-        ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)), mayTakeOver: !run.IsQuiet);
+        ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)), mayRepair: !run.IsQuiet);
         switch (reply.Kind)
         {
             case ExecOutcome.Ended:
@@ -149,12 +149,12 @@ internal static class ExecVerb
         }
     }
 
-    private static ExecReply Execute(string dataDirectory, bool mayTakeOver)
+    private static ExecReply Execute(string dataDirectory, bool mayRepair)
     {
         try
         {
             using var call = new ExecCall(ExecEndpoint.PathIn(dataDirectory));
-            return call.Run(mayTakeOver);
+            return call.Run(mayRepair);
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AccessDenied)
         {

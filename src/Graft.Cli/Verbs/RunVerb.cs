@@ -153,9 +153,9 @@ internal static class RunVerb
             throw Failure.Usage($"unexpected argument '{address}': {Trial.Name} chooses the nodes' addresses");
         }
 
-        _ = ReadProgram(run, command, [], Path.Join(directory, "graft-data"));
+        ProgramOptions program = ReadProgram(run, command, [], Path.Join(directory, "graft-data"));
         _ = StartVerb.ReadElection(run);
-        return new TrialPlan(run.Typed, command, directory, isFree);
+        return new TrialPlan(run.Typed, program, directory, isFree);
     }
 
     private static (string[] Before, string[] Command) ReadCommand(Invocation run)

@@ -61,7 +61,7 @@ internal sealed class ExecRouter(
         await abandoned.CancelAsync();
     }
 
-    private static async Task<bool> MayTakeOverAsync(Socket caller, CancellationToken cancellation)
+    private static async Task<bool> OfferRepairAsync(Socket caller, CancellationToken cancellation)
     {
         caller.Send([(byte)ExecOutcome.Offered]);
         for (TimeSpan waited = default; !caller.Poll(TimeSpan.Zero, SelectMode.SelectRead); waited += PollInterval / 10)
@@ -81,20 +81,18 @@ internal sealed class ExecRouter(
     private async Task RouteAsync(Socket caller, CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
-        bool? mayTakeOver = null;
+        bool? mayRepair = null;
         while (true)
         {
             (ExecSituation situation, string leader) = await ObserveAsync(cancellation);
             RunCommands? commands = host.Runner.Commands;
             situation = situation with
             {
-                HasRun = commands is not null,
+                HasRun = situation.IsLeader ? commands is not null : situation.HasRun,
                 IsOverdue = TimeProvider.System.GetElapsedTime(began) > WaitMax,
+                IsUnattended = situation.IsDown && !(mayRepair ??= await OfferRepairAsync(caller, cancellation)),
             };
-            bool isDeclined =
-                situation is { IsLeader: false, IsDown: true }
-                && !(mayTakeOver ??= await MayTakeOverAsync(caller, cancellation));
-            switch (isDeclined ? ExecRoute.Skip : situation.Route)
+            switch (situation.Route)
             {
                 case ExecRoute.Here when await commands!.TryRunAsync(caller):
                     return;
@@ -130,7 +128,11 @@ internal sealed class ExecRouter(
         MachineFiles? active = Array.Find(others, machine => machine.Node == leader);
         ProgramState remote = active?.Vitals is { } vitals ? ProgramVerdict.StateOf(vitals) : ProgramState.Standby;
         return (
-            new ExecSituation(IsLeader: false, remote, failures) { HasLeader = leader is not null },
+            new ExecSituation(IsLeader: false, remote, failures)
+            {
+                HasLeader = leader is not null,
+                HasRun = active?.Vitals?.IsProgramUp == true,
+            },
             active?.Address ?? leader?.ToString() ?? "another machine"
         );
     }
@@ -141,8 +143,12 @@ internal sealed class ExecRouter(
             { HasLeader: false } => "The application is not running, because the cluster has no leader.",
             { IsLeader: false, State: ProgramState.Maintenance } =>
                 $"A restore or another command is running on {leader}. Try again when it has finished.",
+            { IsLeader: false, State: ProgramState.Waiting } =>
+                $"The application can't start yet on {leader}. Run graft doctor for the reason.",
             { IsLeader: false } => $"The application is not up yet on {leader}. Run the command on that machine.",
-            { State: ProgramState.Maintenance } => "A restore is running. Try again when it has finished.",
+            { State: ProgramState.Failing, IsUnattended: true } =>
+                "The application keeps failing. To run the command while it is stopped, omit -q.",
+            { State: ProgramState.Maintenance } => "A restore or a repair is running. Try again when it has finished.",
             _ => $"The application is not running right now. {health.Note}".Trim(),
         };
 }

@@ -10,29 +10,34 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
 {
     internal bool HasLeader { get; init; } = true;
 
-    /// <summary>Whether this machine has a run that accepts commands.</summary>
+    /// <summary>Whether the leader has a run that accepts commands.</summary>
     internal bool HasRun { get; init; }
 
     /// <summary>Whether the command has waited for too long to wait again.</summary>
     internal bool IsOverdue { get; init; }
 
-    /// <summary>Whether the command, on a standby, is needed because the application is down.</summary>
-    internal bool IsDown => State != ProgramState.Up && (Failures > 0 || State == ProgramState.Maintenance);
+    /// <summary>Whether the command was started with <c>-q</c>, as by cron, and so must not delay a recovery.</summary>
+    internal bool IsUnattended { get; init; }
+
+    /// <summary>Whether the application may be down. Only then does <see cref="IsUnattended"/> matter.</summary>
+    internal bool IsDown =>
+        State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting);
 
     /// <remarks>
-    /// A command must not run beside an application that is about to crash, which would kill the command. Nor may one
-    /// crash let a long cron job keep the application down. So an unclear situation waits until it becomes clear.
+    /// A command must not run beside an application that is about to crash, which would kill the command. Nor may a
+    /// command stop an application that is merely slow to start. So an unclear situation waits until it becomes clear,
+    /// and a maintenance run begins only between two attempts.
     /// </remarks>
     internal ExecRoute Route =>
         State switch
         {
-            _ when !IsLeader && !IsDown => HasLeader ? ExecRoute.Skip : ExecRoute.Refuse,
+            _ when !IsLeader && (!IsDown || IsUnattended) => HasLeader ? ExecRoute.Skip : ExecRoute.Refuse,
             ProgramState.Waiting => ExecRoute.Refuse,
-            ProgramState.Maintenance when !IsLeader => ExecRoute.Refuse,
-            ProgramState.Failing when Failures >= FailoverPolicy.AttemptsPerMachine || IsOverdue =>
+            ProgramState.Maintenance when !IsLeader || IsUnattended => ExecRoute.Refuse,
+            ProgramState.Failing
+                when !HasRun && !IsUnattended && (Failures >= FailoverPolicy.AttemptsPerMachine || IsOverdue) =>
                 ExecRoute.Maintenance,
-            ProgramState.Up or ProgramState.Maintenance when HasRun => ExecRoute.Here,
-            ProgramState.Starting when IsLeader && HasRun && (Failures == 0 || IsOverdue) => ExecRoute.Here,
+            _ when IsLeader && HasRun && (!IsDown || IsOverdue || State == ProgramState.Maintenance) => ExecRoute.Here,
             _ => IsOverdue ? ExecRoute.Refuse : ExecRoute.Wait,
         };
 }

@@ -116,9 +116,9 @@ internal sealed class MaintenanceQueue(GraftNode node, ProgramMachines machines,
 
             try
             {
-                if (!node.Group().IsLeader)
+                await RefuseIfBusyElsewhereAsync(cancellation);
+                if (!node.Group().IsLeader && !request.Started.Task.IsCompleted)
                 {
-                    await RefuseIfBusyElsewhereAsync(cancellation);
                     await node.Group().TransferLeadershipAsync(node.Id, cancellation: cancellation);
                 }
             }

@@ -38,6 +38,7 @@ internal sealed class ProgramHost(
     private readonly GraftGroup _main = node.Group();
     private readonly FailoverPolicy _failover = new(TimeProvider.System);
     private readonly MaintenanceQueue _maintenance = new(node, machines, health);
+    private NodeId? _failoverTarget;
 
     internal ProgramPlacement Placement => placement;
 
@@ -98,7 +99,12 @@ internal sealed class ProgramHost(
 
     /// <summary>Whether an exception means that this machine can't provide the files or start a process.</summary>
     internal static bool IsLocalFailure(Exception exception) =>
-        exception is IOException or Storage.DiskException or UnauthorizedAccessException or Win32Exception;
+        exception
+            is IOException
+                or Storage.DiskException
+                or Graft.Pages.PageStoreException
+                or UnauthorizedAccessException
+                or Win32Exception;
 
     private static async Task PauseAsync(TimeSpan pause, CancellationToken stop) =>
         await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -150,7 +156,17 @@ internal sealed class ProgramHost(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
         while (!linked.IsCancellationRequested)
         {
-            await runner.EndLastRunAsync(linked.Token);
+            if (await EndLastRunAsync(linked.Token) is { } stuck)
+            {
+                await RecoverAsync(stuck, mayMove: true, linked.Token);
+                if (placement.IsLedElsewhere() && _main.Leader is { } next)
+                {
+                    await HandOverAsync(next, linked.Token);
+                    return;
+                }
+
+                continue;
+            }
 
             // A restore precedes the placement, because it may be what the placement is waiting for.
             if (await _maintenance.TryRunNextAsync(needsFiles: false, leading, stop))
@@ -170,7 +186,7 @@ internal sealed class ProgramHost(
             health.SetWaiting("");
             if (elsewhere is { } other)
             {
-                await pages.TransferLeadershipAsync(other, cancellation: linked.Token);
+                await HandOverAsync(other, linked.Token);
                 return;
             }
 
@@ -184,8 +200,44 @@ internal sealed class ProgramHost(
         }
     }
 
+    // A process in uninterruptible I/O survives SIGKILL for as long as the I/O hangs. It can't execute anything more,
+    // so another machine may take over, although the application can't start here.
+    private async Task<RunFailure?> EndLastRunAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await runner.EndLastRunAsync(cancellation);
+            return null;
+        }
+        catch (IOException survivor)
+        {
+            return new RunFailure(survivor.Message, IsUnhealthy: true);
+        }
+    }
+
+    // A failover target that lags in the page group can't take over. Undo that choice, so that another is made.
+    private async Task HandOverAsync(NodeId target, CancellationToken cancellation)
+    {
+        bool isFailover = target == _failoverTarget;
+        _failoverTarget = null;
+        try
+        {
+            await pages.TransferLeadershipAsync(target, cancellation: cancellation);
+        }
+        catch (RejectedException refusal) when (isFailover)
+        {
+            Log.Warns(logger, $"The leadership transfer failed. {refusal.Message}");
+        }
+
+        if (isFailover && pages.IsLeader)
+        {
+            await _main.TransferLeadershipAsync(node.Id, cancellation: cancellation);
+        }
+    }
+
     private async Task<RunFailure?> AttemptAsync(CancellationToken leading, CancellationToken stop)
     {
+        _failoverTarget = null;
         using var interrupted = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task watching = WatchAsync(interrupted);
         try
@@ -194,7 +246,10 @@ internal sealed class ProgramHost(
         }
         catch (Exception exception) when (IsLocalFailure(exception))
         {
-            return new RunFailure($"The application could not be started. {exception.Message}");
+            // Preparing the files also fails when the run is cut short, which is no fault of this machine.
+            return leading.IsCancellationRequested || stop.IsCancellationRequested
+                ? null
+                : new RunFailure($"The application could not be started. {exception.Message}");
         }
         finally
         {
@@ -233,6 +288,7 @@ internal sealed class ProgramHost(
         try
         {
             await _main.TransferLeadershipAsync(target, cancellation: cancellation);
+            _failoverTarget = target;
         }
         catch (GraftException refusal)
         {

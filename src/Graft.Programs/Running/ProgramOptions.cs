@@ -5,7 +5,7 @@ namespace Graft.Programs;
 /// <summary>The options of the application that a cluster runs.</summary>
 internal sealed record ProgramOptions
 {
-    /// <summary>The executable, followed by the arguments.</summary>
+    /// <summary>The executable, followed by the arguments. Empty for a run without the application.</summary>
     internal required IReadOnlyList<string> Command { get; init; }
 
     /// <summary>The application's SQLite files.</summary>

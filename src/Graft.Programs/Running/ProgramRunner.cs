@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Graft.DatabasePages;
+using Graft.Supervisor;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
@@ -31,6 +32,7 @@ internal sealed class ProgramRunner(
     private readonly GroupPageWriter _writer = new(pages);
     private volatile SupervisedProgram? _running;
     private volatile RunCommands? _commands;
+    private ulong _previousRun;
 
     internal FileWarnings Findings { get; } = new(logger);
 
@@ -55,6 +57,7 @@ internal sealed class ProgramRunner(
     {
         await Task.Run(() => Supervisor.LastRun.End(options.Home), CancellationToken.None);
         (ulong run, bool hasEnded) = await _writer.FindRunAsync(cancellation);
+        _previousRun = run;
         if (hasEnded)
         {
             return;
@@ -138,16 +141,20 @@ internal sealed class ProgramRunner(
         }
 
         await SuperviseAsync(
-            // The supervisor sends all pages before starting the command, so a no-op command is enough.
             options with
             {
                 Databases = databases,
                 Roots = [],
-                Command = ["true"],
+                Command = [],
             },
             async (_, program) =>
             {
-                await program.RunAsync(leading, stop);
+                // The supervisor sends all pages before it reports the start.
+                using var finished = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                Task<int?> running = program.RunAsync(leading, finished.Token);
+                await Task.WhenAny(program.Started, running);
+                await finished.CancelAsync();
+                await running;
                 if (program.Failure is { } failure)
                 {
                     throw new IOException(failure);
@@ -167,16 +174,20 @@ internal sealed class ProgramRunner(
         SuperviseAsync(
             options with
             {
-                Command = ["sleep", "2147483647"],
+                Command = [],
             },
             async (_, program) =>
             {
                 using var finished = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var commands = new RunCommands(program, closesWhenIdle: true);
                 Task<int?> running = program.RunAsync(leading, finished.Token);
-                Task first = commands.TryRunAsync(caller);
+                Task<bool> first = commands.TryRunAsync(caller);
                 _commands = commands;
-                await first;
+                if (!await first)
+                {
+                    RunCommands.Reply(caller, ExecOutcome.Failed, program.Failure ?? RunFailure.DescribeExit(null));
+                }
+
                 await commands.Closed;
                 _commands = null;
                 await finished.CancelAsync();
@@ -192,7 +203,7 @@ internal sealed class ProgramRunner(
         CancellationToken cancellation
     )
     {
-        PageRun run = await _log.BeginRunAsync(cancellation);
+        PageRun run = await BeginRunAsync(cancellation);
         try
         {
             await work(run, cancellation);
@@ -208,6 +219,20 @@ internal sealed class ProgramRunner(
     {
         using var timeout = new CancellationTokenSource(EndRunTimeout);
         await run.EndAsync(timeout.Token);
+    }
+
+    // A run in which the application doesn't start leaves this machine's files the newest, if they were before.
+    // Adoption depends on that (DatabaseAdoption.ChooseLater).
+    private async Task<PageRun> BeginRunAsync(CancellationToken cancellation)
+    {
+        PageRun run = await _log.BeginRunAsync(cancellation);
+        if (files.LastRun == (long)_previousRun)
+        {
+            files.LastRun = (long)run.Number;
+        }
+
+        _previousRun = run.Number;
+        return run;
     }
 
     // Returns the exit code, and the reason if a health check stopped the application.
@@ -263,7 +288,7 @@ internal sealed class ProgramRunner(
         CancellationToken stop
     )
     {
-        PageRun run = await _log.BeginRunAsync(leading);
+        PageRun run = await BeginRunAsync(leading);
         bool mayHaveProcesses = false;
         bool mayFlush = false;
         try

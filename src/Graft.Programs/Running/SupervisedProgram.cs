@@ -26,6 +26,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private static readonly TimeSpan EndMax = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ExitMax = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CopyMax = TimeSpan.FromSeconds(1);
 
     private readonly ProgramOptions _options;
@@ -119,7 +120,15 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     internal async Task<int?> RunAsync(CancellationToken leading, CancellationToken stop)
     {
         await using CancellationTokenRegistration killed = leading.Register(Link.Kill);
-        await using CancellationTokenRegistration stopped = stop.Register(() => Link.Stop(_options.StopTimeout));
+
+        // The supervisor waits for all processes, also for one that hangs in uninterruptible I/O.
+        using var overdue = new CancellationTokenSource();
+        await using CancellationTokenRegistration abandoned = overdue.Token.Register(_process!.Kill);
+        await using CancellationTokenRegistration stopped = stop.Register(() =>
+        {
+            Link.Stop(_options.StopTimeout);
+            overdue.CancelAfter(_options.StopTimeout + ExitMax);
+        });
         Task leased = Task.WhenAll(KeepLeaseAsync(), EndWithLeaseAsync(), ReportSwitchAsync());
         int? exitCode = null;
         try
@@ -208,7 +217,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
                 .. _options.Roots.SelectMany(static root => (string[])["--files", $"{root.Name}={root.Path}"]),
                 .. _options.Excludes.SelectMany(static pattern => (string[])["--exclude", pattern]),
-                "--",
+                _options.Command.Count > 0 ? "--" : "--idle",
                 .. _options.Command,
             ];
             var start = new ProcessStartInfo(_options.Supervisor[0], arguments) { UseShellExecute = false };
@@ -267,6 +276,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             {
                 case SupervisorMessage.Hello:
                     CheckVersion(message.Body.Span);
+                    break;
+                case SupervisorMessage.Started:
                     _started.TrySetResult();
                     break;
                 case var kind when CommitRouter.Handles(kind):

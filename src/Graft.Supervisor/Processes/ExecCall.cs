@@ -28,14 +28,14 @@ internal sealed class ExecCall : IDisposable
     /// <summary>
     /// Runs the command that follows this process's first <c>--</c> argument alongside the application.
     /// </summary>
-    /// <param name="mayTakeOver">Whether a standby may take over to run the command if the application is down.</param>
+    /// <param name="mayRepair">Whether the command may run in place of an application that keeps failing.</param>
     /// <exception cref="IOException">The application was stopped, which also stopped the command.</exception>
-    internal ExecReply Run(bool mayTakeOver = false)
+    internal ExecReply Run(bool mayRepair = false)
     {
         byte[] response = Receive(1);
         if (response is [(byte)ExecOutcome.Offered])
         {
-            _node.Send([mayTakeOver ? (byte)1 : (byte)0]);
+            _node.Send([mayRepair ? (byte)1 : (byte)0]);
             response = Receive(1);
         }
 

@@ -19,8 +19,8 @@ internal enum ExecOutcome : byte
     NotStarted = 4,
 
     /// <summary>
-    /// The application is down, and this standby can take over to run the command. The client must answer with one
-    /// byte: 1 to accept, or 0 to skip the command. Another outcome follows.
+    /// The application may be down, and this node can keep it stopped to run the command. The client must answer with
+    /// one byte: 1 to accept, or 0 to decline. Another outcome follows.
     /// </summary>
     Offered = 5,
 }

@@ -33,6 +33,7 @@ public sealed class HealthTests : IAsyncDisposable
     {
         foreach (ProgramMachine machine in _machines)
         {
+            TestContext.Current.TestOutputHelper?.WriteLine(machine.Said);
             await machine.DisposeAsync();
         }
 
@@ -141,13 +142,5 @@ public sealed class HealthTests : IAsyncDisposable
         }
     }
 
-    private async Task PauseAsync()
-    {
-        await Task.Delay(GraftCommand.PollInterval, _bound.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        Assert.False(
-            _bound.IsCancellationRequested,
-            string.Join("\n---\n", _machines.Select(static machine => machine.Said))
-        );
-    }
+    private Task PauseAsync() => Task.Delay(GraftCommand.PollInterval, _bound.Token);
 }

@@ -111,6 +111,23 @@ public sealed class ProgramHealthTests
         Assert.Equal(300, SecondsUntilUnhealthy(monitor));
     }
 
+    [Theory]
+    [InlineData(null, null, false, "")]
+    [InlineData("The disk is full.", null, true, "The disk is full.")]
+    [InlineData(null, "The replicas differ.", false, "The replicas differ.")]
+    public void A_problem_of_the_page_group_is_reported_as_the_nodes(
+        string? halt,
+        string? divergence,
+        bool isHalted,
+        string trouble
+    )
+    {
+        NodeVitals vitals = PageGroupHealth.AddTo(new NodeVitals(), halt, divergence);
+
+        Assert.Equal((isHalted, trouble.Length > 0), (vitals.IsHalted, vitals.Trouble.Length > 0));
+        Assert.EndsWith(trouble, vitals.Trouble, StringComparison.Ordinal);
+    }
+
     private HealthMonitor Monitor(int? grace, bool hasQuorum = true, bool hasCommands = false) =>
         new(
             _health,
