@@ -19,6 +19,9 @@ internal sealed class PathCalls(
     private readonly CallerPath _path = new();
     private readonly CallerPath _target = new();
 
+    /// <summary>The calls that must be handled again soon, because a database is busy or being replaced.</summary>
+    internal Queue<Notification> Delayed { get; } = [];
+
     internal void Open(in Notification call)
     {
         OpenArguments open = OpenArguments.Read(call);
@@ -39,6 +42,12 @@ internal sealed class PathCalls(
         if (exists ? isExclusive || _path.Status.Kind != FileKind.Regular : outcome != PathOutcome.Missing)
         {
             Pass(call, outcome);
+            return;
+        }
+
+        if (writes && databases.IsBeingReplaced(_path.Real))
+        {
+            Delayed.Enqueue(call);
             return;
         }
 
@@ -212,7 +221,11 @@ internal sealed class PathCalls(
         bool isReleased = TryFind(path, 0, out int database, out _)
             ? databases.TryRelease(Encoding.UTF8.GetBytes(databases.PathOf(database)))
             : path.Real.IsEmpty || databases.TryRelease(path.Real);
-        if (!isReleased)
+        if (!isReleased && databases.IsReleaseDelayed)
+        {
+            Delayed.Enqueue(call);
+        }
+        else if (!isReleased)
         {
             refusals.RefuseReplacement(call, path.Real);
         }

@@ -43,6 +43,22 @@ internal sealed class ProgramCalls
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
+    /// <summary>Whether <see cref="RetryDelayed"/> needs to run soon.</summary>
+    internal bool HasDelayed => _paths.Delayed.Count > 0;
+
+    /// <summary>Handles the delayed calls again.</summary>
+    internal void RetryDelayed()
+    {
+        for (int left = _paths.Delayed.Count; left > 0; left--)
+        {
+            Notification call = _paths.Delayed.Dequeue();
+            if (_listener.IsHeld(call.Id))
+            {
+                Handle(call);
+            }
+        }
+    }
+
     internal void Handle(in Notification call)
     {
         const ulong RemovesDirectory = 0x200;

@@ -62,6 +62,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
     private static long Now => Environment.TickCount64;
 
+    private int PollMilliseconds => _calls.HasDelayed ? SoonMilliseconds : _databases.PollMilliseconds;
+
     public void Dispose()
     {
         _databases.Dispose();
@@ -223,7 +225,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         );
     }
 
-    private void SchedulePoll() => _nextPoll = Math.Min(_nextPoll, Now + _databases.PollMilliseconds);
+    private void SchedulePoll() => _nextPoll = Math.Min(_nextPoll, Now + PollMilliseconds);
 
     private void SetMajority(bool hasMajority)
     {
@@ -252,8 +254,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             return;
         }
 
+        _calls.RetryDelayed();
         _databases.Poll();
-        _nextPoll = Now + _databases.PollMilliseconds;
+        _nextPoll = Now + PollMilliseconds;
         if (!_hasBegun && !_databases.IsUnsettled && !_isOver)
         {
             Begin();

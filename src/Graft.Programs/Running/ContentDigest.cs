@@ -53,7 +53,7 @@ internal static class ContentDigest
         }
 
         using FileStream main = Open(path);
-        Span<byte> header = stackalloc byte[HeaderBytes];
+        Span<byte> header = stackalloc byte[DatabaseHeader.Size];
         if (!TryFill(main, header) || !header.StartsWith("SQLite format 3\0"u8))
         {
             return null;
@@ -67,7 +67,7 @@ internal static class ContentDigest
         }
 
         Dictionary<uint, ulong> inWal = [];
-        uint size = ReadWal(path + "-wal", pageSize, inWal, cancellation)
+        uint size = ReadWal(path + "-wal", pageSize, header.ToArray(), inWal, cancellation)
             ?? BinaryPrimitives.ReadUInt32BigEndian(header[28..]);
         ulong digest = 0;
         byte[] page = new byte[pageSize];
@@ -105,6 +105,7 @@ internal static class ContentDigest
     private static uint? ReadWal(
         string path,
         int pageSize,
+        byte[] databaseHeader,
         Dictionary<uint, ulong> committed,
         CancellationToken cancellation
     )
@@ -140,11 +141,16 @@ internal static class ContentDigest
 
             uint number = BinaryPrimitives.ReadUInt32BigEndian(frame);
             pending.Add((number, HashPage(number, page)));
+            if (number == 1)
+            {
+                page[..databaseHeader.Length].CopyTo(databaseHeader);
+            }
+
             if (BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(4)) is > 0 and uint sizeAfter)
             {
                 pending.ForEach(each => committed[each.Number] = each.Hash);
                 pending.Clear();
-                size = sizeAfter;
+                size = DatabaseHeader.LimitSize(databaseHeader, sizeAfter);
             }
         }
 

@@ -26,11 +26,10 @@ internal sealed class Checkpointer(IDatabaseFiles files, MainFile main, WalReade
     /// <returns>False if nothing was copied.</returns>
     internal bool TryStep()
     {
-        LockKind connections = files.FindLock(SqliteLock.Database);
-        if (connections != LockKind.Read || !wal.IsIndexLive)
+        if (!wal.IsIndexLive)
         {
-            // Without locks to check, an exclusive connection could be reading an older snapshot.
-            return connections == LockKind.None && TryCopy(StepBytes);
+            // Without locks to check, a connection could be reading an older snapshot.
+            return files.FindLock(SqliteLock.Database) == LockKind.None && !files.IsWalOpen && TryCopy(StepBytes);
         }
 
         bool isCopied = false;

@@ -56,6 +56,11 @@ internal sealed partial class DatabaseGuard
 
     private bool TryHandleOpen(in HeldCall call)
     {
+        if (IsIdle && call.Role == FileRole.Wal)
+        {
+            _tracker.Load();
+        }
+
         if (IsIdle && call.Role != FileRole.Journal && !CheckFiles())
         {
             return false;
@@ -68,11 +73,6 @@ internal sealed partial class DatabaseGuard
         }
 
         _files.Open(call);
-        if (IsIdle && call.Role == FileRole.Wal)
-        {
-            _tracker.Load();
-        }
-
         return true;
     }
 
@@ -454,12 +454,12 @@ internal sealed partial class DatabaseGuard
         }
         else if (call.Role == FileRole.Shared && _files.HasExclusiveLock(call))
         {
-            _calls.Complete(call, -_files.Delete(FileRole.Shared));
+            // The index is deleted with the WAL, when we can tell whether another process still uses both.
+            _calls.Complete(call, 0);
         }
         else if (_files.HasExclusiveLock(call) || _files.Length(FileRole.Main) == 0)
         {
-            _tracker.Load();
-            CompleteWalReset(call, _files.Delete(call.Role), 0);
+            DeleteWal(call);
         }
         else if (TryCheckpoint())
         {
@@ -478,6 +478,30 @@ internal sealed partial class DatabaseGuard
         return true;
     }
 
+    // SQLite takes a process without locks for absent, and deletes the WAL that the process still writes to. Those
+    // commits would be lost, so the file stays. An empty WAL counts as missing, which lets the caller leave WAL mode.
+    private void DeleteWal(in HeldCall call)
+    {
+        _tracker.Load();
+        bool hasIndex = _files.Refresh(FileRole.Shared);
+        if (!_files.IsWalOpen)
+        {
+            _ = hasIndex ? _files.Delete(FileRole.Shared) : 0;
+            CompleteWalReset(call, _files.Refresh(FileRole.Wal) ? _files.Delete(FileRole.Wal) : 0, 0);
+        }
+        else if (!_wal.IsIndexLive && _files.FindLock(SqliteLock.Readers) == LockKind.None && IsCheckpointed())
+        {
+            CompleteWalReset(call, _files.Truncate(FileRole.Wal, 0), 0);
+        }
+        else
+        {
+            _calls.Complete(call, 0);
+        }
+
+        bool IsCheckpointed() =>
+            !hasIndex || (_wal.TryReadIndex(out WalState state, out uint backfilled) && backfilled == state.Frames);
+    }
+
     // The supervisor executes resets itself, so that it never reads the old WAL afterwards.
     private void CompleteWalReset(in HeldCall call, int error, long result)
     {
@@ -488,7 +512,7 @@ internal sealed partial class DatabaseGuard
     private void OnWalReset()
     {
         _ledger.OnWalReset();
-        _wal.Load();
+        _tracker.AcceptWal();
         _wal.ForgetIndex();
         _checkpointer.Forget();
         Set(Conditions.Suspect, Has(Conditions.Suspect | Conditions.AuditAtReset));

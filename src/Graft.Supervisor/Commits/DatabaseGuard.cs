@@ -49,6 +49,7 @@ internal sealed partial class DatabaseGuard
         _journal = new JournalTracker(files, calls);
         _pages = new PageSender(files, _wal, _ledger);
         _checkpointer = new Checkpointer(files, _main, _wal, _ledger);
+        _tracker.AcceptWal();
         if (settings.IsReplicated && DatabaseHeader.Read(files) is { IsComplete: true } header && !_journal.IsHot())
         {
             _ledger.OnReplicated(header.PageSize, header.Pages);
@@ -103,6 +104,9 @@ internal sealed partial class DatabaseGuard
             || (_ledger.HasOpenCommit && !_tracker.IsOpenCommitComplete)
             || (_ledger.IsStale && !_journal.IsInTransaction && !Has(Conditions.NothingToSend))
         );
+
+    /// <summary>Whether an exchange with the node is in progress or due, or a call is waiting.</summary>
+    internal bool IsBusy => !HasFailed && (!IsIdle || _waiting.Count > 0 || Has(Conditions.Suspect));
 
     /// <summary>Whether frames are being copied to the main file, one step per poll.</summary>
     internal bool IsCopying => Has(Conditions.Copying);
@@ -254,7 +258,7 @@ internal sealed partial class DatabaseGuard
     {
         // A step of the background audit has read its pages once it is sent.
         bool isBusy = !IsIdle && !(_exchange is { Purpose: Purpose.AuditStep, IsSent: true });
-        if (isBusy || HasFailed || !_files.TryLock(SqliteLock.Database))
+        if (isBusy || HasFailed || _files.IsWalOpen || !_files.TryLock(SqliteLock.Database))
         {
             return false;
         }
@@ -342,6 +346,10 @@ internal sealed partial class DatabaseGuard
         {
             _reports.ReportForeign("lost its write-ahead log while the application had it open");
         }
+        else if (_tracker.HasForeignWal)
+        {
+            _reports.ReportForeign("has a write-ahead log that the application didn't write");
+        }
         else if (change == MainFile.Change.Modified || _tracker.HasLostFrames)
         {
             _tracker.HasLostFrames = false;
@@ -395,12 +403,14 @@ internal sealed partial class DatabaseGuard
         }
 
         var header = DatabaseHeader.Read(_files);
-        uint size = _ledger.Base.Frames > 0 ? _ledger.Base.Pages : header.Pages;
         bool isValid = _ledger.Base.Frames > 0 ? header.PageSize == _wal.PageSize : header.IsComplete;
         Set(Conditions.NothingToSend, !isValid || _journal.IsHot() || !CanSend(header.PageSize));
         if (!Has(Conditions.NothingToSend))
         {
-            _pages.SelectCommitted(header.PageSize, size);
+            _pages.SelectCommitted(
+                header.PageSize,
+                _ledger.Base.Frames > 0 ? _pages.FindSize(_ledger.Base.Pages) : header.Pages
+            );
             Begin(Purpose.Repair);
         }
     }

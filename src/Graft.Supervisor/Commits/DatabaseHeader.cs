@@ -54,6 +54,12 @@ internal readonly record struct DatabaseHeader(int PageSize, uint Pages, bool Is
         }
     }
 
+    /// <summary>Returns the database size in a first page, but at most the size in a WAL's commit frame.</summary>
+    internal static uint LimitSize(ReadOnlySpan<byte> firstPage, uint frameSize) =>
+        HasSize(firstPage)
+            ? Math.Min(frameSize, BinaryPrimitives.ReadUInt32BigEndian(firstPage[PagesAt..]))
+            : frameSize;
+
     /// <summary>Returns an empty database in WAL mode, which consists of one page.</summary>
     internal static byte[] CreateEmpty()
     {

@@ -12,6 +12,12 @@ internal interface IDatabaseFiles
     /// <summary>Whether <see cref="Refresh"/> found that a WAL was removed while the application had it open.</summary>
     bool IsWalLost { get; }
 
+    /// <summary>
+    /// Whether a process of the run has the WAL open. SQLite's locks don't always show that: a forked child inherits
+    /// none, and a process loses them when it closes any descriptor of the main file.
+    /// </summary>
+    bool IsWalOpen { get; }
+
     /// <summary>Looks up a sidecar by its path. Returns false if the file doesn't exist.</summary>
     bool Refresh(FileRole role);
 

@@ -16,6 +16,11 @@ internal interface IGuardedDatabases
     /// <summary>The time until <see cref="Poll"/> needs to run again, in milliseconds.</summary>
     int PollMilliseconds { get; }
 
+    /// <summary>
+    /// Whether the last <see cref="TryRelease"/> failed only because a guard was busy, so that it should be repeated.
+    /// </summary>
+    bool IsReleaseDelayed { get; }
+
     /// <summary>Finds the database that an existing file belongs to.</summary>
     bool TryFind(FileIdentity file, out int database, out FileRole role);
 
@@ -33,6 +38,12 @@ internal interface IGuardedDatabases
     /// truncate the path. Returns true if there are none, and false if one is in use.
     /// </summary>
     bool TryRelease(ReadOnlySpan<byte> realPath);
+
+    /// <summary>
+    /// Returns whether a path belongs to a database that was just released for a call that the kernel hasn't executed
+    /// yet. An open must then wait, or it would make the old file a database again.
+    /// </summary>
+    bool IsBeingReplaced(ReadOnlySpan<byte> realPath);
 
     /// <summary>Handles the node's decision. Returns false if no database is waiting for this number.</summary>
     bool Decide(ulong number, bool isAccepted);

@@ -39,12 +39,18 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
     internal bool IsLast => _nextPage == 0 && _nextInTransaction >= Transaction.Count;
 
     /// <summary>Selects the WAL transaction that follows the ledger's base, and any stale pages.</summary>
-    /// <param name="size">The database size after the transaction.</param>
+    /// <param name="frameSize">The size in the transaction's last frame.</param>
     /// <param name="lastPage">The transaction's last page, which is not in the WAL yet.</param>
-    internal void SelectTransaction(uint size, ReadOnlySpan<byte> lastPage)
+    internal void SelectTransaction(uint frameSize, ReadOnlySpan<byte> lastPage)
     {
         _heldPage = _heldPage.Length == lastPage.Length ? _heldPage : new byte[lastPage.Length];
         lastPage.CopyTo(_heldPage);
+        int first = Transaction.LastIndexOf(1);
+        uint size =
+            first == Transaction.Count - 1 ? DatabaseHeader.LimitSize(lastPage, frameSize)
+            : first >= 0 ? ReadSize(ledger.Base.Frames + 1 + (uint)first, frameSize)
+            : ledger.IsStale ? FindSize(frameSize)
+            : Math.Min(ledger.Pages, frameSize);
         TransactionPages.Clear();
         foreach (uint page in Transaction)
         {
@@ -76,6 +82,16 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
 
         _selected.Add(TransactionPages);
         SelectStale();
+    }
+
+    /// <summary>
+    /// Returns the database size according to the first page in the ledger's base. The size in a commit frame is only
+    /// an upper bound, because SQLite derives it from the main file's length (pagerPagecount in pager.c).
+    /// </summary>
+    internal uint FindSize(uint frameSize)
+    {
+        wal.Index(ledger.Base);
+        return ReadSize(wal.FindFrame(1), frameSize);
     }
 
     /// <summary>Selects the pages that make the copy equal the main file and the ledger's base.</summary>
@@ -151,6 +167,21 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
                 DatabaseHeader.SupplySize(page, Size);
             }
         }
+    }
+
+    private uint ReadSize(uint frame, uint frameSize)
+    {
+        Span<byte> header = stackalloc byte[DatabaseHeader.Size];
+        if (frame == NoFrame)
+        {
+            files.Read(FileRole.Main, 0, header);
+        }
+        else
+        {
+            wal.ReadPage(frame, header);
+        }
+
+        return DatabaseHeader.LimitSize(header, frameSize);
     }
 
     private void Reset(int pageSize, uint size)

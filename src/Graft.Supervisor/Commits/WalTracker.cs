@@ -10,6 +10,7 @@ namespace Graft.Supervisor;
 /// </remarks>
 internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedger ledger)
 {
+    private ulong _knownSalt;
     private bool _isOpenCommitSeen;
     private bool _isBlockingWriters;
 
@@ -25,6 +26,16 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
     /// </summary>
     internal bool IsOpenCommitComplete { get; private set; }
 
+    /// <summary>Whether a WAL with commits has appeared that no connection wrote, such as one from a backup.</summary>
+    internal bool HasForeignWal { get; private set; }
+
+    /// <summary>Rereads the WAL's header, at the start or after the application has changed it.</summary>
+    internal void AcceptWal()
+    {
+        wal.Load();
+        _knownSalt = wal.Salt;
+    }
+
     /// <summary>Records that the open commit is new or was extended.</summary>
     internal void OnOpened() => _isOpenCommitSeen = IsOpenCommitComplete = false;
 
@@ -32,6 +43,12 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
     internal bool Load()
     {
         bool isValid = wal.Load();
+        if (isValid && wal.Salt != _knownSalt)
+        {
+            _knownSalt = wal.IsIndexLive ? wal.Salt : _knownSalt;
+            HasForeignWal |= wal.Salt != _knownSalt && wal.Recover(default).Frames > 0;
+        }
+
         if (ledger.DependsOnOtherWal(wal.Salt))
         {
             HasLostFrames = true;
@@ -59,10 +76,10 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
 
         switch (files.FindLock(SqliteLock.Database))
         {
-            case LockKind.None:
+            case LockKind.None when !files.IsWalOpen:
                 Recover();
                 return true;
-            case LockKind.Write:
+            case LockKind.None or LockKind.Write:
                 // Don't move the base here. The writer may have written a commit frame's header over an identical old
                 // page, which looks like a commit before the supervisor has received the call.
                 IsOpenCommitComplete =

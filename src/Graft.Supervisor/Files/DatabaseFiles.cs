@@ -41,11 +41,10 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     public bool IsWalLost { get; private set; }
 
+    public bool IsWalOpen => OpenMark.IsSet(_descriptors[(int)FileRole.Wal]);
+
     /// <summary>Called with the old and the new file of a role. The default identity stands for none.</summary>
     internal Action<FileRole, FileIdentity, FileIdentity>? Rebound { get; set; }
-
-    /// <summary>Returns whether a process of the run has a watched descriptor for a file.</summary>
-    internal Func<FileIdentity, bool>? IsOpenInRun { get; set; }
 
     internal FileIdentity Main => _identities[(int)FileRole.Main];
 
@@ -76,7 +75,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         }
 
         // The application's commits to the old WAL would no longer be recognized.
-        IsWalLost |= role == FileRole.Wal && known != default && IsOpenInRun?.Invoke(known) == true;
+        IsWalLost |= role == FileRole.Wal && IsWalOpen;
         int file = exists ? OpenFile(path, Linux.ReadWrite) : -1;
         file = exists && file < 0 ? OpenFile(path, 0) : file;
         if (exists && file < 0 && Linux.Error != Linux.NoEntry)

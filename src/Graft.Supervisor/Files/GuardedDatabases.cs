@@ -19,6 +19,9 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     // The number that stands for the result of the last search, if that file has no guard.
     private const int Unguarded = DatabasesMax;
 
+    // How long opens wait for a call that replaces a database. The call may also fail, and then changes nothing.
+    private const int ReplaceMilliseconds = 200;
+
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 
@@ -38,6 +41,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     // By position. The named databases come first, and keep their positions while they are ordinary files.
     private readonly List<DatabasePath?> _databases = [];
     private readonly ConcurrentDictionary<FileIdentity, (DatabasePath Database, FileRole Role)> _files = [];
+    private readonly List<(byte[] Path, FileStamp Stamp, long Until)> _released = [];
     private int _rules;
     private bool _hasMajority = true;
     private (int Position, long Began, long Next) _audit = (0, 0, Now + AuditPauseMin);
@@ -87,6 +91,8 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     }
 
     public bool IsUnsettled => _databases.Exists(static database => database?.Guard?.IsUnsettled == true);
+
+    public bool IsReleaseDelayed { get; private set; }
 
     public int PollMilliseconds =>
         _databases.Exists(static database => database?.Guard is { IsUnsettled: true } or { IsCopying: true })
@@ -169,6 +175,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         DatabasePath.Split(realPath, out ReadOnlySpan<byte> main);
         List<DatabasePath>? affected = null;
+        IsReleaseDelayed = false;
         foreach (DatabasePath? database in _databases)
         {
             if (database?.Guard is not null && (database.IsAtOrBelow(realPath) || main.SequenceEqual(database.Real)))
@@ -184,6 +191,21 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
         affected?.ForEach(Release);
         return true;
+    }
+
+    public bool IsBeingReplaced(ReadOnlySpan<byte> realPath)
+    {
+        DatabasePath.Split(realPath, out ReadOnlySpan<byte> main);
+        _released.RemoveAll(static each => Now >= each.Until);
+        foreach ((byte[] path, FileStamp stamp, _) in _released)
+        {
+            if (main.SequenceEqual(path) && DatabasePath.Examine(path).Stamp == stamp)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     public bool Decide(ulong number, bool isAccepted)
@@ -358,7 +380,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         var files = new DatabaseFiles(database.Real, _calls)
         {
-            IsOpenInRun = _isOpenInRun,
             Rebound = (role, old, now) =>
             {
                 _files.TryRemove(old, out _);
@@ -390,18 +411,26 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         return true;
     }
 
-    // Rules 1 have no way to replace a database, apart from one that the cluster doesn't have yet.
-    private bool TryPrepareRelease(DatabasePath database) =>
-        !_isOldNode
-        && (_rules >= 2 || !database.Guard!.IsReplicated)
-        && !_isOpenInRun(database.Files!.Main)
-        && database.Guard!.TryCheckpoint();
+    private bool TryPrepareRelease(DatabasePath database)
+    {
+        // Rules 1 have no way to replace a database, apart from one that the cluster doesn't have yet.
+        DatabaseGuard guard = database.Guard!;
+        if (_isOldNode || (_rules < 2 && guard.IsReplicated) || _isOpenInRun(database.Files!.Main))
+        {
+            return false;
+        }
+
+        bool isPrepared = !guard.IsBusy && guard.TryCheckpoint();
+        IsReleaseDelayed = !isPrepared && guard.IsBusy;
+        return isPrepared;
+    }
 
     private void Release(DatabasePath database)
     {
         DatabaseGuard guard = database.Guard!;
         _past = (_past.Commits + guard.Commits, _past.Repairs + guard.Repairs, _past.Refused + guard.Refused);
-        database.Files!.Dispose();
+        _released.Add((database.Real, database.Files!.ReadStamp(out _), Now + ReplaceMilliseconds));
+        database.Files.Dispose();
         (database.Guard, database.Files, database.LastStamp) = (null, null, default);
         _databases[database.Position] = database.Named is null ? null : database;
         _node.Post(

@@ -41,6 +41,11 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
         if (source >= 0)
         {
             file = Linux.Examine(source).Identity;
+            if (isWritable && call.Role == FileRole.Wal)
+            {
+                OpenMark.Set(source);
+            }
+
             error = isWritable
                 ? ReturnWatched(call, source, path)
                 : listener.AddDescriptor(call.Id, source, 0, call.Flags, isResponse: true);

@@ -52,6 +52,120 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
+    public void A_database_that_is_being_audited_can_be_renamed()
+    {
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-ec",
+            "python3 sql.py app.db 'create table t(a)'; touch -d yesterday app.db; mv app.db old.db"
+        );
+
+        Assert.Equal((0, "", null), (node.WaitForExit(), node.Errors, node.Failure));
+    }
+
+    [Fact]
+    public void A_database_can_be_replaced_while_other_processes_keep_opening_it()
+    {
+        _folder.Type("python3", "sql.py", "template.db", "create table t(a)");
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
+            import errno, os, shutil, time
+            shutil.copy("template.db", "app.db")
+            for _ in range(2):
+                if os.fork() == 0:
+                    while True:
+                        os.close(os.open("app.db", os.O_RDWR))
+                        time.sleep(0.001)
+            replaced = 0
+            while replaced < 20:
+                shutil.copy("template.db", "new.db")
+                try: os.rename("new.db", "app.db"); replaced += 1
+                except OSError as error: assert error.errno == errno.EBUSY
+            """
+        );
+
+        Assert.Equal((0, "", null), (node.WaitForExit(), node.Errors, node.Failure));
+    }
+
+    [Theory]
+    [InlineData("if os.fork() != 0: c.close(); os.close(signal); os.wait(); os._exit(0)")]
+    [InlineData("open('app.db', 'rb').close(); os.system(\"python3 sql.py app.db 'select * from t'\")")]
+    public void A_connection_that_has_lost_its_locks_keeps_its_WAL(string losesLocks)
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"""
+            import os, sqlite3
+            c = sqlite3.connect("app.db", isolation_level=None)
+            c.executescript("pragma journal_mode=wal; create table t(a); insert into t values(1)")
+            closed, signal = os.pipe()
+            {losesLocks}
+            os.close(signal)
+            os.read(closed, 1)
+            c.execute("insert into t values(2)")
+            os._exit(0)
+            """
+        );
+
+        Assert.Equal((0, "", null), (node.WaitForExit(), node.Errors, node.Failure));
+
+        Assert.Equal("[(1,), (2,)]", _folder.QueryCopy("select * from t"));
+    }
+
+    [Fact]
+    public void A_WAL_database_whose_file_is_longer_than_its_pages_accepts_commits()
+    {
+        _folder.Type("python3", "sql.py", "app.db", "pragma journal_mode=wal; create table t(a)");
+        _folder.Type("truncate", "-s", "1M", "app.db");
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "sql.py",
+            "app.db",
+            "insert into t values(1); insert into t values(randomblob(9000)); insert into t values(3)"
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        Assert.Equal(
+            "[(3, 'ok')]",
+            _folder.QueryCopy("select count(*), (select * from pragma_integrity_check) from t")
+        );
+        Assert.Equal(4 * 4096, new FileInfo(Path.Join(_folder.Folder, "copy.db")).Length);
+    }
+
+    [Fact]
+    public void A_WAL_from_a_backup_is_not_replicated()
+    {
+        _folder.Type("python3", "sql.py", "app.db", "pragma journal_mode=wal; create table t(a)");
+        _folder.Type(
+            "python3",
+            "-c",
+            """
+            import shutil, sqlite3
+            c = sqlite3.connect("app.db", isolation_level=None)
+            c.execute("insert into t values('old')")
+            shutil.copy("app.db-wal", "backup-wal")
+            c.execute("update t set a = 'new'")
+            """
+        );
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-c",
+            "echo ready; read line; python3 sql.py app.db 'select * from t'"
+        );
+        node.WaitFor(() => node.Output == "ready\n");
+
+        File.Move(Path.Join(_folder.Folder, "backup-wal"), _folder.Database + "-wal");
+        node.EndInput();
+
+        Assert.Equal(128 + Linux.Kill, node.WaitForExit());
+        Assert.Equal("[('new',)]", _folder.QueryCopy("select * from t"));
+    }
+
+    [Fact]
     public void Deleting_a_leftover_WAL_loses_no_commit()
     {
         using NodeDouble node = _folder.Start(

@@ -23,6 +23,9 @@ internal sealed class ModelFiles : IDatabaseFiles
 
     public bool IsWalLost => false;
 
+    // The model's processes never lose their locks, so the guard needs no other evidence of them.
+    public bool IsWalOpen => false;
+
     internal ModelFile Main => _current[(int)FileRole.Main]!;
 
     /// <summary>Returns the file that is now at a role's path, or null.</summary>
