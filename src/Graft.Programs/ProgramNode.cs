@@ -25,7 +25,6 @@ internal sealed class ProgramNode : IAsyncDisposable
     private readonly ProgramOptions _options;
     private readonly PageStateMachine _machine;
     private readonly ProgramFiles _files;
-    private readonly ProgramBackup _backup;
     private readonly ProgramHealth _health = new(TimeProvider.System);
     private readonly ProgramOutput _output = new();
     private readonly CancellationTokenSource _stop = new();
@@ -49,7 +48,6 @@ internal sealed class ProgramNode : IAsyncDisposable
             Log.Warns(logger, message)
         );
         _files.Locate = name => ProgramRoot.FindLocalPath(options.Roots, name);
-        _backup = new ProgramBackup(options);
         _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
     }
 
@@ -128,7 +126,6 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             Machines = group => group == Pages ? _machine : null,
             Vitals = vitals => Describe(vitals) with { ProgramRules = PageStateMachine.RulesMax },
-            BackUp = BackUpAsync,
             Routes = cluster =>
             {
                 if (_options.Doors.Count == 0)
@@ -140,6 +137,9 @@ internal sealed class ProgramNode : IAsyncDisposable
                 return [_locator.RouteFor([.. _options.Doors.Select(static proxy => proxy.Rule)])];
             },
         };
+
+        var data = new ProgramData(_options, _machine, () => _pages) { GroupId = Pages };
+        parts = ProgramApi.AddTo(parts, _options, data, _output.Read, () => _host);
 
         // Pages are far larger than statements, so retain fewer entries. A node that falls further behind gets a
         // snapshot.
@@ -254,11 +254,6 @@ internal sealed class ProgramNode : IAsyncDisposable
             return null;
         }
     }
-
-    private Task<bool> BackUpAsync(string? name, bool isLocal, Stream target, CancellationToken cancellation) =>
-        _pages is { } pages
-            ? _backup.WriteAsync(pages, name, isLocal, target, cancellation)
-            : throw new RequestRefusedException("the cluster is still starting; retry later");
 
     private async Task<GraftGroup?> CreateAsync()
     {

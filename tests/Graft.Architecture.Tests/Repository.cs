@@ -125,6 +125,7 @@ internal static class Repository
         ["Graft.Cli"] =
         [
             "Graft.Programs",
+            "Graft.DatabasePages",
             "Graft.Supervisor",
             "Graft.Server",
             "Graft.Archive",
@@ -275,6 +276,7 @@ internal static class Repository
             "Authentication",
             "Files",
             "Rendering",
+            "Programs",
             "Archives",
             "Nodes",
             "Imports",
@@ -312,7 +314,7 @@ internal static class Repository
             "Maintenance",
             "Store",
         ],
-        ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "."],
+        ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "Backups", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],

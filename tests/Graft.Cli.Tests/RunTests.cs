@@ -130,8 +130,8 @@ public sealed class RunTests
     [InlineData("2 of the addresses in -c belong", "-c", "127.0.0.1:1,127.0.0.1:2", "--database", "a.db", "--", "x")]
     [InlineData("put the application's command after --", "--database", "a.db", "serve")]
     [InlineData("more than one file is named 'a.db'", "--database", "a.db", "--database", "old/a.db", "--", "x")]
-    [InlineData("--archive: graft run doesn't support", "--archive", "backups", "--database", "a.db", "--", "x")]
     [InlineData("--database is required", "--", "x")]
+    [InlineData("is inside a --files directory", "127.0.0.1:1", "--archive", "site/old", "--files", "site", "--", "x")]
     public void Invalid_arguments_are_rejected_with_a_message(string expected, params string[] typed) =>
         Assert.Contains(
             expected,
@@ -140,18 +140,15 @@ public sealed class RunTests
         );
 
     [Fact]
-    public void An_archive_from_the_environment_is_refused()
+    public void An_archive_from_the_environment_is_used()
     {
         var terminal = new TestTerminal { Variables = { ["GRAFT_ARCHIVE"] = "backups" } };
 
-        Assert.Equal(
-            "GRAFT_ARCHIVE: graft run doesn't support an archive",
-            Assert.Throws<FailureException>(() => Read(terminal, "--database", "a.db", "--", "x")).Failure.Message
-        );
+        Assert.Equal("backups", Read(terminal, "127.0.0.1:1", "--database", "a.db", "--", "x").Server.Archive);
     }
 
     [Fact]
-    public void The_doctor_does_not_count_an_archive_as_a_backup_of_the_program()
+    public void The_doctor_does_not_count_an_archive_of_an_older_node_as_a_backup_of_the_program()
     {
         var vitals = new NodeVitals
         {
@@ -165,7 +162,7 @@ public sealed class RunTests
         ClusterChecks.AddNodes(checks, reports, TimeSpan.FromDays(1));
         ArchiveChecks.Add(checks, reports);
 
-        Assert.Contains("doesn't contain the application's databases", checks.ToString(), StringComparison.Ordinal);
+        Assert.Contains("doesn't contain the application's data", checks.ToString(), StringComparison.Ordinal);
         Assert.Contains("no node has a record of a backup", checks.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("writes are archived", checks.ToString(), StringComparison.Ordinal);
     }

@@ -32,7 +32,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     private ClockCheck? _clock;
     private GroupHistory? _history;
 #pragma warning disable CA2213 // Disposed by _replay.
-    private SqliteStateMachine? _machine;
+    private IStateMachine? _machine;
 #pragma warning restore CA2213
     private LogReplay? _replay;
     private ArchiveException? _cause;
@@ -48,6 +48,12 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
     /// <summary>Receives the evidence for an undo, if that is the purpose of the replay.</summary>
     internal WriteHistory? History { get; init; }
+
+    /// <summary>Creates the state machine in a given directory, if the group's state isn't a SQL database.</summary>
+    internal Func<string, IStateMachine>? CreateMachine { get; init; }
+
+    /// <summary>The state machine, which holds the state at <see cref="Applied"/>.</summary>
+    internal IStateMachine Machine => _machine ?? throw new InvalidOperationException("The replay has not begun.");
 
     /// <summary>The last entry applied to the database.</summary>
     internal EntryId Applied => _replay?.Applied ?? default;
@@ -175,12 +181,12 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>Writes the database as a plain SQLite file, without Graft's internal data.</summary>
     /// <exception cref="QueryFailedException">The copy failed, for example for lack of disk space.</exception>
     internal async Task CopyAsync(Stream target, CancellationToken cancellation) =>
-        await _machine!.BackupAsync(target, cancellation: cancellation);
+        await ((SqliteStateMachine)Machine).BackupAsync(target, cancellation: cancellation);
 
     /// <summary>Computes the state's digest, the same way that nodes do.</summary>
     internal async Task<UInt128> DigestAsync(CancellationToken cancellation)
     {
-        using IStateDigest digest = (await _machine!.BeginDigestAsync())!;
+        using IStateDigest digest = (await ((IDigest)Machine).BeginDigestAsync())!;
         return await digest.ComputeAsync(cancellation);
     }
 
@@ -283,15 +289,16 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                 snapshot = SnapshotTools.Open(new FileDisk(directory), SnapshotFile);
             }
 
-            _machine = new SqliteStateMachine(
-                new SqliteOptions
-                {
-                    Directory = database,
-                    Library = library,
-                    DigestBytesPerSecond = DigestBytesPerSecond,
-                    Observer = History,
-                }
-            );
+            _machine = CreateMachine?.Invoke(database)
+                ?? new SqliteStateMachine(
+                    new SqliteOptions
+                    {
+                        Directory = database,
+                        Library = library,
+                        DigestBytesPerSecond = DigestBytesPerSecond,
+                        Observer = History,
+                    }
+                );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);
             _replay = await FailIfFullAsync(LogReplay.BeginAsync(_machine, context, snapshot, options));
             _clock?.Reset(_replay.Time);
@@ -318,7 +325,8 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
 
     // On a full disk the state machine waits for space to be freed, as a node should. A restore must report the error
     // to the user instead.
-    private Task<T> FailIfFullAsync<T>(Task<T> work) => WatchAsync(work, _machine!.Abandon, time);
+    private Task<T> FailIfFullAsync<T>(Task<T> work) =>
+        _machine is IMachineStop stop ? WatchAsync(work, stop.Abandon, time) : work;
 
     private async Task DownloadAsync(ArchivedBase from, string file, CancellationToken cancellation)
     {

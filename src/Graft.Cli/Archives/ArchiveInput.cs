@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Programs;
 
 namespace Graft.Cli;
 
@@ -90,7 +91,7 @@ internal sealed class ArchiveInput
         string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
         ClusterId[] matches = [.. clusters.Where(id => typed is null || IsNamed(id, typed))];
         return matches is [var only]
-            ? new GroupSource(archive.Store, archive.Keys, only, GraftNode.DefaultGroup)
+            ? await FindGroupAsync(archive, only, cancellation)
             : throw new FailureException(
                 new Failure(
                     FailureCode.Usage,
@@ -103,6 +104,37 @@ internal sealed class ArchiveInput
                     Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {clusters[0]}"],
                 }
             );
+    }
+
+    /// <summary>Like <see cref="FindAsync"/>, for a command that needs the SQL of the archived writes.</summary>
+    /// <exception cref="FailureException">The archive is that of a <c>graft run</c> application.</exception>
+    internal async Task<GroupSource> FindSqlAsync(
+        Invocation run,
+        OpenArchive archive,
+        CancellationToken cancellation,
+        ClusterId? running = null
+    ) =>
+        await FindAsync(run, archive, cancellation, running) is var source && source.Group == GraftNode.DefaultGroup
+            ? source
+            : throw new FailureException(
+                new Failure(FailureCode.Refused, "the archive of a graft run application contains no SQL")
+                {
+                    Facts = ["it contains changed pages and files, so writes can't be searched or undone"],
+                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --at TIME --to PATH"],
+                }
+            );
+
+    // The application's data takes precedence over the unused SQL database that version 0.2.0 archived.
+    private static async Task<GroupSource> FindGroupAsync(
+        OpenArchive archive,
+        ClusterId cluster,
+        CancellationToken cancellation
+    )
+    {
+        var pages = new GroupSource(archive.Store, archive.Keys, cluster, ProgramNode.Pages);
+        return await ArchivedGroups.ContainsAsync(pages, cancellation)
+            ? pages
+            : new GroupSource(archive.Store, archive.Keys, cluster, GraftNode.DefaultGroup);
     }
 
     // Accepts the display form (c41f) and the form used in object names.

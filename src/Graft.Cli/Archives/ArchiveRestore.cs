@@ -24,7 +24,7 @@ internal sealed class ArchiveRestore
 
     private readonly Option<string?> _to = new("--to")
     {
-        Description = "Restore an archive to this new file, or a state machine's backup to this data directory",
+        Description = "Restore an archive to this new path, or a state machine's backup to this data directory",
         HelpName = "path",
     };
 
@@ -33,8 +33,22 @@ internal sealed class ArchiveRestore
         Description = "If an archive can't restore the requested point, restore the nearest earlier one",
     };
 
+    private readonly Option<string?> _database = new("--database")
+    {
+        Description = "Restore only this database of a graft run application",
+        HelpName = "name",
+    };
+
+    private readonly Option<string?> _files = new("--files")
+    {
+        Description = "Restore only this replicated directory of a graft run application",
+        HelpName = "name",
+    };
+
     internal void AddTo(GraftVerb verb)
     {
+        verb.Options.Add(_database);
+        verb.Options.Add(_files);
         verb.Options.Add(_before);
         verb.Options.Add(_at);
         verb.Options.Add(_to);
@@ -64,15 +78,48 @@ internal sealed class ArchiveRestore
             ? throw Failure.Usage($"{typed.Name} can only be used with an archive, but '{given}' is a file")
             : run.Typed.GetValue(_to);
 
+    /// <summary>Whether the argument is a directory with an application's files, rather than an archive.</summary>
+    internal bool IsDirectoryRestore(Invocation run, string given)
+    {
+        try
+        {
+            // The top level of an archive has a directory for each cluster, named with 16 hexadecimal digits.
+            return Directory.Exists(given)
+                && !run.Typed.GetValue(_allowsOlder)
+                && Array.TrueForAll([_before, _at], option => run.Typed.GetValue(option) is null)
+                && !Directory
+                    .EnumerateDirectories(given)
+                    .Where(static path =>
+                        Path.GetFileName(path) is { Length: 16 } name && name.All(char.IsAsciiHexDigitLower)
+                    )
+                    .SelectMany(static path => Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories))
+                    .Any(path => ObjectName.Parse(Path.GetRelativePath(given, path).Replace('\\', '/')) is not null);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            // Reading it as an archive reports the error.
+            return false;
+        }
+    }
+
+    /// <summary>Returns the part of an application's data that the flags select.</summary>
+    internal TreeSelection ReadSelection(Invocation run) =>
+        (run.Typed.GetValue(_database), run.Typed.GetValue(_files)) switch
+        {
+            ({ }, { }) => throw Failure.Usage($"{_database.Name} and {_files.Name} can't be used together"),
+            ("", _) or (_, "") => throw Failure.Usage($"{_database.Name} and {_files.Name} need a name"),
+            var (database, root) => new TreeSelection(database, root?.TrimEnd('/')),
+        };
+
     /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>
     internal bool IsToFile(Invocation run) => run.Typed.GetValue(_to) is not null;
 
     /// <summary>Restores to the file given by <c>--to</c> and prints the result.</summary>
     internal async Task<int> WriteAsync(Invocation run, string url, CancellationToken cancellation)
     {
-        string path = run.Typed.GetValue(_to)!;
+        string path = Path.TrimEndingDirectorySeparator(run.Typed.GetValue(_to)!);
         Backup.ThrowIfExists(path, replaces: false, "choose a different path; nothing was written");
-        RestoredDatabase restored = await WriteAsync(run, url, path, cancellation);
+        RestoredDatabase restored = await WriteAsync(run, url, path, cancellation, ReadSelection(run));
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("RestoredMoment", json =>
                 {
@@ -80,6 +127,7 @@ internal sealed class ArchiveRestore
                     json.WriteNumber("bytes", restored.Database.Bytes);
                     json.WriteNumber("tables", restored.Database.Tables.Count);
                     json.WriteNumber("rows", restored.Database.Rows);
+                    restored.WriteTotals(json);
                     json.WriteString("cluster", restored.Source.Cluster.ToString());
                     json.WriteNumber("entry", restored.Last.Value);
                     json.WriteString("time", RestorePointText.ForScripts(restored.Time));
@@ -97,7 +145,8 @@ internal sealed class ArchiveRestore
         Invocation run,
         string url,
         string path,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        TreeSelection? selection = null
     )
     {
         RestorePoint restorePoint = RestorePointText.Read(run, _before, _at);
@@ -108,9 +157,21 @@ internal sealed class ArchiveRestore
             _input,
             restorePoint,
             run.Typed.GetValue(_allowsOlder),
+            selection,
             path,
             cancellation
         );
+        if (selection is null && restored.Export?.Totals is not null)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "the archive contains an application's files or several databases")
+                {
+                    Facts = ["only a cluster of graft run, version 0.3.0 or later, can restore those"],
+                    Hints = [$"graft restore {ShellWord.Of(url)} --database NAME --to FILE"],
+                }
+            );
+        }
+
         if (restored.Fallback is { } reason)
         {
             run.Inform($"restored an older point than requested, with {restored.Place}. {reason.Message}");

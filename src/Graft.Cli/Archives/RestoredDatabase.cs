@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
 
@@ -20,6 +21,9 @@ internal sealed record RestoredDatabase(
     /// <summary>The reason why an older point than the requested one was restored, if so.</summary>
     internal Exception? Fallback { get; init; }
 
+    /// <summary>What was restored from the archive of a <c>graft run</c> application; otherwise null.</summary>
+    internal TreeExport? Export { get; init; }
+
     /// <summary>Describes the last write included, for display.</summary>
     internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {RestorePointText.Of(Time)}";
 
@@ -31,6 +35,7 @@ internal sealed record RestoredDatabase(
         ArchiveInput input,
         RestorePoint restorePoint,
         bool allowsOlder,
+        TreeSelection? selection,
         string path,
         CancellationToken cancellation
     )
@@ -40,6 +45,15 @@ internal sealed record RestoredDatabase(
         return await ArchiveFailure.CatchAsync(archive, async () =>
         {
             GroupSource source = await input.FindAsync(run, archive, cancellation);
+            if (
+                source.Group == GraftNode.DefaultGroup
+                && selection?.Flag is { } flag
+                && (selection.Root is not null || !selection.IsBundle)
+            )
+            {
+                throw Failure.Usage($"{flag} requires the archive of a graft run application");
+            }
+
             source = source with { UploadClock = restorePoint.Last is null ? run.Terminal.Time : null };
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
@@ -53,10 +67,22 @@ internal sealed record RestoredDatabase(
                 await replay.GoToAsync(restorePoint, cancellation);
             }
 
-            string partial = scratch.PathOf("restored.db");
-            await CopyAsync(replay, partial, cancellation);
-            LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);
-            File.Move(partial, path);
+            TreeExport? export = replay.CreateMachine is null
+                ? null
+                : await TreeExport.WriteAsync(
+                    run,
+                    replay.Machine,
+                    selection ?? new(null, null) { IsBundle = true },
+                    scratch,
+                    path,
+                    cancellation
+                );
+            LocalDatabase database = export?.File ?? await CheckAsync(run, replay, scratch, cancellation);
+            if (export is null)
+            {
+                File.Move(database.Path, path);
+            }
+
             return new RestoredDatabase(
                 database with
                 {
@@ -69,8 +95,32 @@ internal sealed record RestoredDatabase(
             )
             {
                 Fallback = fallback,
+                Export = export,
             };
         });
+    }
+
+    /// <summary>Writes the replay's SQL database to a scratch directory, and verifies the copy.</summary>
+    internal static async Task<LocalDatabase> CheckAsync(
+        Invocation run,
+        GroupReplay replay,
+        ScratchDirectory scratch,
+        CancellationToken cancellation
+    )
+    {
+        string path = scratch.PathOf("restored.db");
+        await CopyAsync(replay, path, cancellation);
+        return LocalDatabase.Check(path, run.SqliteLibrary);
+    }
+
+    /// <summary>Adds the numbers of an application's databases and files to a JSON object.</summary>
+    internal void WriteTotals(Utf8JsonWriter json)
+    {
+        if (Export is { } export)
+        {
+            json.WriteNumber("databases", export.Totals?.Databases ?? 1);
+            json.WriteNumber("files", export.Totals?.Files ?? 0);
+        }
     }
 
     /// <summary>Writes the replay's current state to a file that only the owner can read.</summary>

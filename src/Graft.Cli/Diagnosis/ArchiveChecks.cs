@@ -8,7 +8,7 @@ internal static class ArchiveChecks
     // Verification normally takes up to 20 seconds.
     private static readonly TimeSpan LagMax = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whether the cluster runs a <c>graft run</c> application, whose databases are not archived.</summary>
+    /// <summary>Whether the cluster runs a <c>graft run</c> application.</summary>
     internal static bool HasProgram(IReadOnlyList<(string Node, NodeReport Report)> reports) =>
         reports.Any(static each => each.Report.Vitals.Program.Length > 0);
 
@@ -25,16 +25,19 @@ internal static class ArchiveChecks
             return;
         }
 
-        // graft run rejects --archive, but a node can still have an archive if the node runs 0.2.0 or was started with
-        // graft start.
-        if (HasProgram(reports))
+        bool hasProgram = HasProgram(reports);
+        string[] others =
+        [
+            .. with.Where(each => hasProgram && !ArchiveVerdict.ArchivesProgram(each.Vitals))
+                .Select(static each => each.Node),
+        ];
+        if (others.Length > 0)
         {
             checks.Add(
                 CheckLevel.Fail,
-                $"the archive of {string.Join(", ", with.Select(static each => each.Node))} doesn't contain the "
-                    + "application's databases",
-                "graft run doesn't support archiving. Remove the archive setting, and make regular backups",
-                "graft backup FILE"
+                $"the archive of {string.Join(", ", others)} doesn't contain the application's data",
+                "only graft run of version 0.3.0 or later archives it. Upgrade these nodes, or remove their archive "
+                    + "setting"
             );
             return;
         }
@@ -55,6 +58,7 @@ internal static class ArchiveChecks
         [
             .. reports
                 .Where(static each => each.Report.Vitals is { Archive.Length: 0, IsWitness: false })
+                .Where(each => !hasProgram || each.Report.Vitals.Program.Length > 0)
                 .Select(static each => each.Node),
         ];
         string[] locations = [.. with.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];

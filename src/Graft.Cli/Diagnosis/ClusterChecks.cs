@@ -251,10 +251,11 @@ internal static class ClusterChecks
             );
         }
 
-        // An archive provides point-in-time recovery, so skip the backup check, except under graft run, whose databases
-        // are not archived.
-        bool isArchived =
-            reports.Any(static each => each.Report.Vitals.Archive.Length > 0) && !ArchiveChecks.HasProgram(reports);
+        // An archive provides point-in-time recovery, so skip the backup check.
+        bool isArchived = reports.Any(each =>
+            each.Report.Vitals.Archive.Length > 0
+            && (ArchiveVerdict.ArchivesProgram(each.Report.Vitals) || !ArchiveChecks.HasProgram(reports))
+        );
         if (backupAge is { } oldest && reports.Count > 0 && !isArchived)
         {
             AddBackup(
@@ -263,7 +264,9 @@ internal static class ClusterChecks
                     .. reports.Select(static each => new MemberHealth.Row(default, each.Report.Vitals)),
                 ]).BackupAge,
                 oldest,
-                commandSuffix
+                reports.Any(static each => each.Report.Vitals.ProgramRoots.Length > 0)
+                    ? $"graft backup --all DIRECTORY{commandSuffix}"
+                    : $"graft backup FILE{commandSuffix}"
             );
         }
     }
@@ -312,7 +315,7 @@ internal static class ClusterChecks
         }
     }
 
-    private static void AddBackup(Checks checks, TimeSpan? age, TimeSpan oldest, string commandSuffix)
+    private static void AddBackup(Checks checks, TimeSpan? age, TimeSpan oldest, string command)
     {
         bool isFresh = age <= oldest;
         checks.Add(
@@ -322,7 +325,7 @@ internal static class ClusterChecks
                 ? ""
                 : $"make a backup. The last backup should be no older than {Durations.Roughly(oldest)}; "
                     + "use --backup-age to change this limit",
-            isFresh ? "" : $"graft backup FILE{commandSuffix}"
+            isFresh ? "" : command
         );
     }
 
@@ -442,6 +445,8 @@ internal static class ClusterChecks
         UpgradeCheck.Add(checks, view, versions, GraftVersion.Text);
 
         // Only nodes with an SQL database report a time zone.
-        return reports.Exists(static each => each.Item2.Vitals.TimeZone.Length > 0);
+        // The foreign keys of an application under graft run are the application's own business.
+        return reports.Exists(static each => each.Item2.Vitals.TimeZone.Length > 0)
+            && !ArchiveChecks.HasProgram(reports);
     }
 }

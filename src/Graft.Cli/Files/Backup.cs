@@ -50,14 +50,16 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         string partial = NewFile.PartialOf(path);
         try
         {
-            (string hash, ulong? copied) = await DownloadAsync(
+            (string hash, ulong? copied, bool isExternal) = await DownloadAsync(
                 run,
                 http,
                 partial,
                 AddressOf(isStale, name),
                 cancellation
             );
-            LocalDatabase database = LocalDatabase.Check(partial, run.SqliteLibrary);
+            LocalDatabase database = isExternal
+                ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path)
+                : LocalDatabase.Check(partial, run.SqliteLibrary);
             File.Move(partial, path, replaces);
 
             // A stale read may have been served by a node that is ahead of the one that sent the copy.
@@ -149,7 +151,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return parameters.Length == 0 ? "db/backup" : $"db/backup?{string.Join('&', parameters)}";
     }
 
-    private static async Task<(string Hash, ulong? Index)> DownloadAsync(
+    /// <summary>Downloads a resource into a new file, and reports whether it is an application's database.</summary>
+    internal static async Task<(string Hash, ulong? Index, bool IsExternal)> DownloadAsync(
         Invocation run,
         NodeHttp http,
         string path,
@@ -190,7 +193,11 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             }
 
             RandomAccess.FlushToDisk(file.SafeFileHandle);
-            return (Convert.ToHexStringLower(hash.GetHashAndReset()), NodeHttp.IndexOf(response));
+            return (
+                Convert.ToHexStringLower(hash.GetHashAndReset()),
+                NodeHttp.IndexOf(response),
+                response.Headers.Contains("X-Graft-Application")
+            );
         }
     }
 

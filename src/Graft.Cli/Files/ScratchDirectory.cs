@@ -36,5 +36,13 @@ internal sealed class ScratchDirectory : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
+    /// <summary>Creates a subdirectory that only its owner can read, and returns its path.</summary>
+    internal string CreateDirectory(string name) =>
+        (
+            OperatingSystem.IsWindows()
+                ? Directory.CreateDirectory(PathOf(name))
+                : Directory.CreateDirectory(PathOf(name), OwnerOnly)
+        ).FullName;
+
     internal string PathOf(string name) => Path.Join(_path, name);
 }

@@ -139,7 +139,8 @@ internal static class RunPaths
         };
     }
 
-    private static string Resolve(string path, string option)
+    /// <summary>Returns the absolute form of an option's path, with symbolic links resolved.</summary>
+    internal static string Resolve(string path, string option)
     {
         try
         {

@@ -44,7 +44,7 @@ internal static class ArchiveFind
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             WriteSearchResult result = await ArchiveFailure.CatchAsync(archive, async () =>
                 await new WriteSearch(searched, first).RunAsync(
-                    await input.FindAsync(run, archive, cancellation),
+                    await input.FindSqlAsync(run, archive, cancellation),
                     run.Terminal.Time,
                     cancellation
                 )

@@ -59,7 +59,7 @@ internal static partial class ArchiveUndo
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             GroupSource source = await ArchiveFailure.CatchAsync(archive, async () =>
-                await input.FindAsync(run, archive, cancellation, connection.Client.Cluster)
+                await input.FindSqlAsync(run, archive, cancellation, connection.Client.Cluster)
             );
             var history = new WriteHistory(entryIndex);
             using var progress = new ReplayProgress(run);

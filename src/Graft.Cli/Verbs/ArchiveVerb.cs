@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Programs;
 
 namespace Graft.Cli;
 
@@ -66,7 +67,11 @@ internal static class ArchiveVerb
             // As in a restore, an unencrypted tail's table counts as part of the listing.
             var reader = new InventoryReader(archive.Store, cluster, archive.Keys.AcceptingPlain());
             Inventory found = await reader.ReadAsync(cancellation);
-            var listing = GroupListing.Of(found, GraftNode.DefaultGroup);
+            bool hasProgram =
+                found.Histories.Any(static each => each.Group == ProgramNode.Pages)
+                || found.Heartbeats.Any(static each => each.Group == ProgramNode.Pages);
+            GroupId group = hasProgram ? ProgramNode.Pages : GraftNode.DefaultGroup;
+            var listing = GroupListing.Of(found, group);
             ArchiveException? later = listing.FindLaterWrites(time.GetUtcNow());
             if (found.Locked is { } locked && (later is not null || locked.Mismatch == KeyMismatch.NoKeys))
             {
@@ -74,7 +79,7 @@ internal static class ArchiveVerb
             }
 
             // Rule out an upload in progress, as a restore does.
-            var source = new GroupSource(archive.Store, archive.Keys, cluster, GraftNode.DefaultGroup)
+            var source = new GroupSource(archive.Store, archive.Keys, cluster, group)
             {
                 UploadClock = time,
                 NeedsWholeLog = true,
@@ -94,7 +99,7 @@ internal static class ArchiveVerb
             }
 
             var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();
-            foreach (GroupHistory history in found.Histories)
+            foreach (GroupHistory history in found.Histories.Where(each => !hasProgram || each.Group == group))
             {
                 groups.Add((history, await RestorePointRange.ReadAsync(archive, history, cancellation)));
             }

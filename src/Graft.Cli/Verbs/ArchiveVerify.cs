@@ -52,10 +52,15 @@ internal static class ArchiveVerify
                     throw new FailureException(ArchiveFailure.OfLostEnd(archive, replay.Applied.Index, end));
                 }
 
-                string file = scratch.PathOf("restored.db");
-                await RestoredDatabase.CopyAsync(replay, file, cancellation);
-                LocalDatabase database = LocalDatabase.Check(file, run.SqliteLibrary);
-                var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false);
+                TreeExport? export = replay.CreateMachine is null
+                    ? null
+                    : TreeExport.Verify(run, replay.Machine, scratch, cancellation);
+                LocalDatabase database = export?.File
+                    ?? await RestoredDatabase.CheckAsync(run, replay, scratch, cancellation);
+                var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false)
+                {
+                    Export = export,
+                };
                 ulong? checksum = replay.ReplicatesEffects
                     ? ulong.CreateTruncating(await replay.DigestAsync(cancellation))
                     : null;
@@ -123,12 +128,13 @@ internal static class ArchiveVerify
         {
             var text = new StringBuilder($"restored in {Durations.Format(Taken)}: {Made.Database.Summary}\n");
             text.Append($"contains {Made.Place}\n");
+            string subject = Made.Export is null ? "the database" : "the data";
             text.Append(
                 Report is { } report
-                    ? $"the database is intact, and matches the digest from {Words.Count(report.Nodes, "node")} "
+                    ? $"{subject} is intact, and matches the digest from {Words.Count(report.Nodes, "node")} "
                         + $"at entry {Words.Number(report.Entry.Value)}\n"
                 : Checksum is not null ? "the database is intact, and matches the leader's page checksum\n"
-                : "the database is intact; no digest to compare with was logged since the last base snapshot\n"
+                : $"{subject} is intact; no digest to compare with was logged since the last base snapshot\n"
             );
             return text.ToString();
         }
@@ -142,6 +148,7 @@ internal static class ArchiveVerify
                 json.WriteNumber("bytes", Made.Database.Bytes);
                 json.WriteNumber("tables", Made.Database.Tables.Count);
                 json.WriteNumber("rows", Made.Database.Rows);
+                Made.WriteTotals(json);
                 if (Checksum is { } checksum)
                 {
                     json.WriteString("pageChecksum", $"{checksum:x16}");

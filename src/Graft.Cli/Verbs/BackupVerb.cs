@@ -19,10 +19,14 @@ internal static class BackupVerb
             Description = "The database to back up, if the application under graft run has several",
             HelpName = "name",
         };
+        var all = new Option<bool>("--all")
+        {
+            Description = "Back up all databases and files of a graft run application into a new directory",
+        };
         var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
             Arguments = { path },
-            Options = { force, stale, database },
+            Options = { force, stale, database, all },
             Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
             Remarks =
             [
@@ -35,6 +39,19 @@ internal static class BackupVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
+            if (run.Typed.GetValue(all))
+            {
+                return run.Typed.GetValue(force) || run.Typed.GetValue(database) is not null
+                    ? throw Failure.Usage("--all can't be used with --force or --database")
+                    : await TreeBackup.RunAsync(
+                        run,
+                        connection,
+                        run.Typed.GetValue(path)!,
+                        run.Typed.GetValue(stale),
+                        cancellation
+                    );
+            }
+
             if (await StateBackup.IsSupportedAsync(run, cancellation))
             {
                 return run.Typed.GetValue(database) is null
@@ -81,6 +98,11 @@ internal static class BackupVerb
         });
     }
 
+    private static string DescribeCheck(LocalDatabase database) =>
+        database.WhyUnchecked is { } reason
+            ? $"not verified, because graft's SQLite can't read the schema ({PlainText.Of(reason)})"
+            : "verified, no errors found";
+
     private static string DescribeIndex(Backup backup) =>
         backup.IsIndexConfirmed ? $", with all writes up to index {Words.Number(backup.Index)}" : "";
 
@@ -91,6 +113,6 @@ internal static class BackupVerb
                 CultureInfo.InvariantCulture,
                 $"{backup.Database.Path}  {backup.Database.Summary}\ncopied from {backup.Node} in "
                     + $"{elapsed.TotalSeconds:0.0} s{DescribeIndex(backup)}\n"
-                    + $"verified, no errors found; sha256:\n{backup.Hash}\n"
+                    + $"{DescribeCheck(backup.Database)}; sha256:\n{backup.Hash}\n"
             );
 }

@@ -17,10 +17,15 @@ internal static class DumpVerb
         {
             Description = "Read one node's local data, which may be stale; works without a quorum",
         };
+        var database = new Option<string?>("--database")
+        {
+            Description = "The database to read, if the application under graft run has several",
+            HelpName = "name",
+        };
         var verb = new GraftVerb("dump", "Print the database as SQL", VerbGroup.Safety)
         {
             Arguments = { tables },
-            Options = { stale },
+            Options = { stale, database },
             Examples = ["graft dump > orders.sql", "graft dump users | sqlite3 users.db"],
             Remarks =
             [
@@ -33,14 +38,32 @@ internal static class DumpVerb
         {
             using var scratch = new ScratchDirectory();
             string copy = scratch.PathOf("dump.db");
-            await Backup.FetchAsync(run, connection, copy, replaces: false, run.Typed.GetValue(stale), cancellation);
-            using DatabaseFile file = DatabaseFile.Open(copy, run.SqliteLibrary);
+            await Backup.FetchAsync(
+                run,
+                connection,
+                copy,
+                replaces: false,
+                run.Typed.GetValue(stale),
+                cancellation,
+                run.Typed.GetValue(database)
+            );
             try
             {
+                using DatabaseFile file = DatabaseFile.Open(copy, run.SqliteLibrary);
                 foreach (string omitted in file.Dump(run.Terminal.Data, run.Typed.GetValue(tables) ?? []))
                 {
                     run.Inform($"skipped: {omitted}");
                 }
+            }
+            catch (DatabaseFileException exception)
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, "can't dump the database as SQL")
+                    {
+                        Facts = [exception.Message],
+                        Hints = ["graft backup FILE"],
+                    }
+                );
             }
             catch (ArgumentException exception)
             {

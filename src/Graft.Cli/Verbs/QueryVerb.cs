@@ -40,6 +40,11 @@ internal static class QueryVerb
         {
             Description = "Print the query plan instead of running the query",
         };
+        var database = new Option<string?>("--database")
+        {
+            Description = "The database to read, if the application under graft run has several",
+            HelpName = "name",
+        };
         var verb = new GraftVerb("query", "Run a read-only SQL query", VerbGroup.Machine)
         {
             Examples =
@@ -56,6 +61,7 @@ internal static class QueryVerb
         verb.Options.Add(index);
         verb.Options.Add(limit);
         verb.Options.Add(explain);
+        verb.Options.Add(database);
         return verbs.CallingReadOnly(verb, async (run, connection, cancellation) =>
         {
             ReadConsistency level = ConsistencyFlags.Of(
@@ -72,21 +78,25 @@ internal static class QueryVerb
                 throw Failure.Usage($"--limit: expected a positive number, found {rowsMax}");
             }
 
-            return await QueryAsync(run, connection, statement, level, rowsMax, isExplained, cancellation);
+            var query = new SqlQuery([statement])
+            {
+                TimeMax = run.Timeout,
+                RowsMax = rowsMax,
+                Database = run.Typed.GetValue(database),
+            };
+            return await QueryAsync(run, connection, query, level, isExplained, cancellation);
         });
     }
 
     private static async Task<int> QueryAsync(
         Invocation run,
         Connection connection,
-        SqlStatement statement,
+        SqlQuery query,
         ReadConsistency level,
-        int rowsMax,
         bool isExplained,
         CancellationToken cancellation
     )
     {
-        var query = new SqlQuery([statement]) { TimeMax = run.Timeout, RowsMax = rowsMax };
         QueryResult read = await connection.CallAsync(
             CallKind.Read,
             async (client, cancel) => await client.QueryAsync(SqlWire.Encode(query), level, default, cancel),
@@ -131,22 +141,22 @@ internal static class QueryVerb
         );
         if (response.FirstFailure is { } failure)
         {
-            Failure error = FailureMap.OfSql(failure, statement.Sql, Outcome.None);
+            Failure error = FailureMap.OfSql(failure, query.Statements[0].Sql, Outcome.None);
             throw new FailureException(
                 ResultCode.Primary(failure.Code) switch
                 {
+                    ResultCode.ReadOnly when await FindApplicationAsync(run, cancellation) is { } application =>
+                        error with
+                        {
+                            Facts = error.Facts.Add(
+                                $"graft query is read-only, and the database belongs to {application}"
+                            ),
+                            Hints = ["graft exec -- sqlite3 FILE \"...\""],
+                        },
                     ResultCode.ReadOnly => error with
                     {
                         Facts = error.Facts.Add("graft query is read-only; use graft command to modify the database"),
                         Hints = ["graft command \"...\""],
-                    },
-                    ResultCode.Error when await FindApplicationAsync(run, cancellation) is { } application => error with
-                    {
-                        Facts = error.Facts.Add(
-                            $"this cluster runs {application} under graft run, and graft query can't read that "
-                                + "application's databases"
-                        ),
-                        Hints = ["graft exec -- sqlite3 FILE"],
                     },
                     _ => error,
                 }

@@ -43,9 +43,12 @@ internal static class RestoreVerb
                 "unless you add --allow-older.",
                 "A backup of an application's own state machine is restored with --to, into the",
                 "empty data directory of the first node of a new cluster.",
+                "Under graft run, a restore stops the application, and can also replace its files",
+                "with a directory's. For details, run graft help run-backups.",
             ],
         };
         archive.AddTo(verb);
+        var program = new ProgramRestore(archive, (dryRun, yes, copy, noCopy), ConvertForApplication);
         return verbs.With(verb, async (run, cancellation) =>
         {
             string given = run.Typed.GetValue(path)!;
@@ -74,6 +77,11 @@ internal static class RestoreVerb
             }
 
             await using var connection = new Connection(run);
+            if (await program.TryRunAsync(run, connection, given, cancellation))
+            {
+                return 0;
+            }
+
             using var scratch = new ScratchDirectory();
             string file = given;
             if (isArchive)
@@ -181,6 +189,39 @@ internal static class RestoreVerb
         });
     }
 
+    // An application's database file is restored as it is. Only other formats need a conversion.
+    private static string ConvertForApplication(Invocation run, string path, ScratchDirectory scratch)
+    {
+        try
+        {
+            if (File.Exists(path) && IsDatabase(path))
+            {
+                return path;
+            }
+
+            if (File.Exists(path) && IsCompressedDatabase(path))
+            {
+                return Unpack(path, scratch);
+            }
+        }
+        catch (Exception exception)
+            when (exception is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            // The next attempt reports the error.
+        }
+
+        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _).Path;
+    }
+
+    private static string Unpack(string path, ScratchDirectory scratch)
+    {
+        string content = scratch.PathOf("unpacked.db");
+        using Stream unpacked = FileTypeSniffer.Open(File.OpenRead(path));
+        using FileStream written = File.Create(content);
+        unpacked.CopyTo(written);
+        return content;
+    }
+
     // Makes a private copy of the database to upload, which no other process can modify.
     private static LocalDatabase Read(
         string path,
@@ -204,9 +245,7 @@ internal static class RestoreVerb
             if (IsCompressedDatabase(path))
             {
                 content = scratch.PathOf("unpacked.db");
-                using Stream unpacked = FileTypeSniffer.Open(File.OpenRead(path));
-                using FileStream written = File.Create(content);
-                unpacked.CopyTo(written);
+                Unpack(path, scratch);
             }
 
             if (!IsDatabase(content))

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using Graft.Archive;
 using Graft.Network;
 using Graft.Programs;
 
@@ -88,9 +89,6 @@ internal static class RunVerb
         Description = "Try the application on three temporary local nodes, with copies of the current directory",
     };
 
-    // Parsed only so that the error can explain why graft run doesn't support an archive.
-    private static readonly Option<string?> Archive = new("--archive") { Hidden = true };
-
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(
@@ -100,7 +98,7 @@ internal static class RunVerb
         )
         {
             Arguments = { Words },
-            Options = { Files, Exclude, Database, Listen, TrustProxy, ListenProxy, ListenBytes, Archive },
+            Options = { Files, Exclude, Database, Listen, TrustProxy, ListenProxy, ListenBytes },
             Examples =
             [
                 "graft run --trial --database db.sqlite3 --listen :8000=8001 \\",
@@ -132,7 +130,6 @@ internal static class RunVerb
     /// <summary>Builds the node's startup configuration from the command line.</summary>
     internal static NodeStart Read(Invocation run)
     {
-        RefuseArchive(run);
         (string[] before, string[] command) = ReadCommand(run);
         NodeAddress listen =
             before is [var typed] ? SeedList.ReadOne(typed, "run")
@@ -141,7 +138,9 @@ internal static class RunVerb
         NodeStart start = StartVerb.Read(run, listen);
         start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
         NodeAddress[] machines = [.. run.Seeds.Addresses.Contains(listen) ? run.Seeds.Addresses : [listen]];
-        return start with { Unchanged = ReadProgram(run, command, machines, start.Server.DataDirectory!) };
+        ProgramOptions program = ReadProgram(run, command, machines, start.Server.DataDirectory!);
+        CheckArchive(start.Server.Archive, program);
+        return start with { Unchanged = program };
     }
 
     /// <summary>Validates the command line of a trial, and builds those of its nodes.</summary>
@@ -245,23 +244,17 @@ internal static class RunVerb
         return await ServedNode.RunAsync(run, start, cancellation);
     }
 
-    // An archive contains the log of the node's own SQL database, which the application doesn't use.
-    private static void RefuseArchive(Invocation run)
+    // Each upload would be replicated, and then archived in the next upload, without end.
+    private static void CheckArchive(string? archive, ProgramOptions program)
     {
-        if (run.Text(Archive, SettingCatalog.Archive) is not null)
+        if (
+            archive is not null
+            && program.Roots.Count > 0
+            && ArchiveUrl.Parse(archive, out _) is FolderUrl folder
+            && ProgramRoot.FindTreePath(program.Roots, RunPaths.Resolve(folder.Path, "--archive")) is not null
+        )
         {
-            string source = run.SourceOf(Archive, SettingCatalog.Archive);
-            throw new FailureException(
-                new Failure(FailureCode.Usage, $"{source}: graft run doesn't support an archive")
-                {
-                    Facts =
-                    [
-                        "the archive would contain none of the application's data",
-                        "remove the setting, and back up the application's databases regularly",
-                    ],
-                    Hints = ["graft backup FILE"],
-                }
-            );
+            throw Failure.Usage($"--archive: {archive} is inside a --files directory. Choose a directory outside it");
         }
     }
 

@@ -183,6 +183,9 @@ internal static class StartVerb
             Delay,
             Level,
             Otlp,
+            Archive,
+            ArchiveKey,
+            ArchiveDays,
             Tied,
         ];
 

@@ -88,6 +88,37 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
         }
     }
 
+    /// <summary>Fetches a resource from another node's HTTP API, with the operator's permissions.</summary>
+    /// <exception cref="IOException">The node is unreachable or refused the request.</exception>
+    internal async Task<byte[]> GetAsync(
+        NodeAddress node,
+        string target,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
+        try
+        {
+            using HttpRequestMessage request = NewRequest(node, target);
+            request.Headers.Authorization = await ProveAsync(node, target, deadline.Token);
+            using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token);
+            return response.IsSuccessStatusCode
+                ? await response.Content.ReadAsByteArrayAsync(deadline.Token)
+                : throw new IOException(
+                    $"The node at {node} responded: {await ExplainAsync(response, deadline.Token)}"
+                );
+        }
+        catch (Exception exception)
+            when (exception is HttpRequestException or JsonException
+                || (exception is OperationCanceledException && !cancellation.IsCancellationRequested)
+            )
+        {
+            throw new IOException($"The node at {node} is unreachable: {exception.Message}", exception);
+        }
+    }
+
     public void Dispose() => _http.Dispose();
 
     private static HttpRequestMessage NewRequest(NodeAddress node, string target)

@@ -174,10 +174,12 @@ internal sealed class ProgramPlacement(
     )
     {
         (string[], string[], long, int) catalog = ([], [], 0, 0);
+        bool isRestoring = false;
         await pages.VisitAsync(
             visited =>
             {
                 var machine = (PageStateMachine)visited;
+                isRestoring = machine.Tree.IsRestoring;
                 IReadOnlyList<(byte[] Name, TreeEntry Entry)> roots = machine.Tree.List(default);
                 catalog = (
                     NamesOf(TreeEntryKind.Database),
@@ -195,6 +197,8 @@ internal sealed class ProgramPlacement(
             },
             cancellation: cancellation
         );
-        return catalog;
+        return isRestoring
+            ? throw new IOException("A restore was interrupted, so the files are incomplete. Repeat graft restore.")
+            : catalog;
     }
 }

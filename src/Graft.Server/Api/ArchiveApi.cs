@@ -45,7 +45,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         }
 
         // A follower may have another key or directory than the leader, whose uploads make up the archive.
-        if (!cluster.Group.HasLeaderRole)
+        if ((archive is null ? cluster.Group : archive.Group) is not { HasLeaderRole: true })
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,

@@ -115,6 +115,14 @@ internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase databas
             throw new RequestRefusedException("this node has no archive; start the nodes with --archive");
         }
 
+        if (cluster.Archive is { } archive && archive.Group?.Id != cluster.Group.Id)
+        {
+            throw new RequestRefusedException(
+                "the archive of a graft run application contains pages and files, but no SQL, so it can't be searched; "
+                    + "use graft restore ARCHIVE --at TIME"
+            );
+        }
+
         if (Interlocked.Exchange(ref _running, 1) == 1)
         {
             throw new RequestRefusedException(

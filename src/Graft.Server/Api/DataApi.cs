@@ -153,7 +153,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         SqlWritten written;
         try
         {
-            written = await database.ExecuteAsync(request, options, exchange.Aborted);
+            written = await DatabaseOf(exchange).ExecuteAsync(request, options, exchange.Aborted);
         }
         finally
         {
@@ -249,7 +249,8 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         {
             if (choice.After is { } after)
             {
-                await cluster.Group.WaitAsync(ReadConsistency.AtLeast(after), timeout, exchange.Aborted);
+                GraftGroup? other = await DatabaseOf(exchange).FindOtherGroupAsync(timeout, exchange.Aborted);
+                await (other ?? cluster.Group).WaitAsync(ReadConsistency.AtLeast(after), timeout, exchange.Aborted);
             }
 
             return await runQuery(query, choice.Consistency, timeout, exchange.Aborted);
@@ -276,6 +277,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         CancellationToken cancellation
     )
     {
+        ISqlDatabase source = DatabaseOf(exchange);
         int maxBytes = query.AnswerBytesMax;
         if (maxBytes > DefaultResponseBytes)
         {
@@ -283,7 +285,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             // wait for the quorum with an empty query, holding no memory, and then reserve memory before running the
             // real query.
             var emptyQuery = new SqlQuery([new SqlStatement("SELECT 0 WHERE 0")]);
-            await database.QueryAsync(
+            await source.QueryAsync(
                 emptyQuery,
                 () => ResponseSizes.MaxUnreservedResultBytes,
                 consistency,
@@ -291,11 +293,11 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
                 cancellation
             );
             await exchange.ReserveResponseAsync(maxBytes);
-            return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
+            return await source.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
         }
 
         bool isReserved = false;
-        SqlRead read = await database.QueryAsync(query, ReserveMemory, consistency, timeout, cancellation);
+        SqlRead read = await source.QueryAsync(query, ReserveMemory, consistency, timeout, cancellation);
         if (isReserved || maxBytes <= ResponseSizes.MaxUnreservedResultBytes || read.Answer.Refusal?.Code != TooBig)
         {
             return read;
@@ -303,7 +305,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
         // A local read is enough: the consistency level was already met, and this node's state only moves forward.
         await exchange.ReserveResponseAsync(maxBytes);
-        return await database.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
+        return await source.QueryAsync(query, () => maxBytes, ReadConsistency.Local, timeout, cancellation);
 
         int ReserveMemory()
         {
@@ -315,7 +317,9 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     // Waits for the first chunk before sending headers, so an early failure can still set the HTTP status.
     private async Task StreamAsync(RequestContext exchange, IReadOnlyList<SqlStatement> statements, ReadChoice choice)
     {
-        if (await RunQueryAsync(exchange, statements, choice, database.StreamAsync) is var (pieces, applied))
+        if (
+            await RunQueryAsync(exchange, statements, choice, DatabaseOf(exchange).StreamAsync) is var (pieces, applied)
+        )
         {
             SetReadHeaders(exchange, choice, applied);
             exchange.Response.ContentType = Lines;
@@ -382,6 +386,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             );
         }
 
+        await DatabaseOf(exchange).EnsureWritableAsync(exchange.Timeout, exchange.Aborted);
         bool waits = exchange.Parameters.Has("wait");
         IReadOnlyList<SqlStatement> statements = [];
         try
@@ -553,6 +558,8 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             { } count when count >= min && count <= max => (int)count,
             _ => throw new RequestRefusedException($"{name} must be between {min} and {max}"),
         };
+
+    private ISqlDatabase DatabaseOf(RequestContext exchange) => database.Named(exchange.Parameters.Find("database"));
 
     private static bool IsReadOnlyError(SqlFailure failure) => (failure.Code & 0xFF) == ReadOnly;
 

@@ -15,15 +15,13 @@ namespace Graft.Server;
 /// <param name="cluster">The cluster.</param>
 /// <param name="data">Executes uploaded SQL scripts.</param>
 /// <param name="vitals">Notified of backups.</param>
-/// <param name="backUpApplication">
-/// Backs up a named database of the <c>graft run</c> application. Null if there is no application.
-/// </param>
+/// <param name="application">The data of the <c>graft run</c> application, or null if there is none.</param>
 internal sealed class FileApi(
     ISqlDatabase database,
     ClusterView cluster,
     DataApi data,
     NodeHealthCollector vitals,
-    Func<string?, bool, Stream, CancellationToken, Task<bool>>? backUpApplication
+    IApplicationData? application
 )
 {
     // Total time allowed for all chunks of an upload to reach the log.
@@ -54,11 +52,10 @@ internal sealed class FileApi(
             throw new RequestRefusedException(StatusCodes.Status500InternalServerError, "invalid backup format");
         }
 
-        if (backUpApplication is not null && (isText || parameters.Has("vacuum")))
+        if (application is not null && parameters.Has("vacuum"))
         {
             throw new RequestRefusedException(
-                "databases managed by graft run can only be backed up as database files; "
-                    + "omit the fmt and vacuum parameters"
+                "a backup under graft run is an exact copy of the application's database; omit the vacuum parameter"
             );
         }
 
@@ -77,9 +74,13 @@ internal sealed class FileApi(
         }
 
         // The copy is made later, so it contains at least these writes. An application's databases have their own log.
-        if (backUpApplication is null)
+        if (application is null)
         {
             exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
+        }
+        else
+        {
+            exchange.SetHeader("X-Graft-Application", "true");
         }
 
         cluster.SetServedBy(exchange);
@@ -107,17 +108,18 @@ internal sealed class FileApi(
 
         async ValueTask WriteAsync(Stream target)
         {
-            if (backUpApplication is not null)
+            if (isText)
             {
-                isComplete = await backUpApplication(parameters.Find("database"), isLocal, target, exchange.Aborted);
+                await DumpAsync(exchange, target);
             }
-            else if (!isText)
+            else if (application is not null)
             {
-                await database.BackupAsync(target, parameters.Has("vacuum"), exchange.Aborted);
+                string? name = parameters.Find("database");
+                isComplete = await application.CopyAsync(name, isLocal, target, isBackup: true, exchange.Aborted);
             }
             else
             {
-                await DumpAsync(parameters, target, exchange.Aborted);
+                await database.BackupAsync(target, parameters.Has("vacuum"), exchange.Aborted);
             }
         }
     }
@@ -129,11 +131,12 @@ internal sealed class FileApi(
     /// </remarks>
     internal async Task DumpAsync(RequestContext exchange)
     {
-        if (backUpApplication is not null)
+        if (application is not null)
         {
-            throw new RequestRefusedException(
-                "databases managed by graft run can't be dumped as SQL; use graft backup or GET /db/backup"
-            );
+            cluster.SetServedBy(exchange);
+            exchange.Response.ContentType = "application/sql";
+            await ApplicationDump.WriteAsync(application, cluster.Options, exchange, [], exchange.Response.Body);
+            return;
         }
 
         await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
@@ -143,15 +146,22 @@ internal sealed class FileApi(
         await database.DumpAsync(exchange.Response.Body, [], exchange.Aborted);
     }
 
-    private async Task DumpAsync(QueryParameters parameters, Stream target, CancellationToken cancellation)
+    private async Task DumpAsync(RequestContext exchange, Stream target)
     {
         try
         {
-            string[] tables = (parameters.Find("tables") ?? "").Split(
+            string[] tables = (exchange.Parameters.Find("tables") ?? "").Split(
                 ',',
                 StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
             );
-            await database.DumpAsync(target, tables, cancellation);
+            if (application is null)
+            {
+                await database.DumpAsync(target, tables, exchange.Aborted);
+            }
+            else
+            {
+                await ApplicationDump.WriteAsync(application, cluster.Options, exchange, tables, target);
+            }
         }
         catch (KeyNotFoundException unknown)
         {
@@ -231,11 +241,11 @@ internal sealed class FileApi(
     // decompressed.
     private async Task<(byte[] Head, bool IsPacked)> BeginAsync(RequestContext exchange)
     {
-        if (backUpApplication is not null)
+        if (application is not null)
         {
             throw new RequestRefusedException(
-                "can't load a database while graft run manages it, because the application has it open. Restore the "
-                    + "backup through SQLite instead: graft exec -- sqlite3 DATABASE '.restore BACKUP'"
+                "can't load a database while graft run manages it. Use graft restore FILE of version 0.3.0 or later, "
+                    + "or run SQL beside the application: graft exec -- sqlite3 DATABASE '.read FILE'"
             );
         }
 

@@ -32,7 +32,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
     internal async Task BeginAsync(RequestContext exchange)
     {
         SqlTransactionOptions options = OptionsOf(exchange);
-        SqlTransaction transaction = await database.BeginAsync(options, exchange.Aborted);
+        SqlTransaction transaction = await database
+            .Named(exchange.Parameters.Find("database"))
+            .BeginAsync(options, exchange.Aborted);
         cluster.SetServedBy(exchange);
         exchange.Response.StatusCode = StatusCodes.Status201Created;
         await exchange.RespondJsonAsync(json =>
@@ -118,7 +120,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             return;
         }
 
-        SqlTransaction begun = await database.BeginAsync(OptionsOf(exchange), exchange.Aborted);
+        SqlTransaction begun = await database
+            .Named(exchange.Parameters.Find("database"))
+            .BeginAsync(OptionsOf(exchange), exchange.Aborted);
         exchange.SetHeader(NameHeader, NameOf(begun));
         try
         {

@@ -18,7 +18,12 @@ internal sealed class NodeArchive : IAsyncDisposable
     // How long an inventory is cached. Reading the inventory requires listing the whole archive.
     private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(10);
 
+    private const string OtherTables =
+        "The archive contains the application's data, but not the tables that were created through the SQL API. "
+        + "Move those tables to a cluster of graft start, or drop them.";
+
     private readonly ArchiveSettings _settings;
+    private readonly ArchivedData _data;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
     private readonly IArchiveStore _store;
@@ -26,8 +31,14 @@ internal sealed class NodeArchive : IAsyncDisposable
     private readonly LogRetentionFloor _needed = new();
     private readonly CancellationTokenSource _ending = new();
     private readonly SemaphoreSlim _inventoryLock = new(1);
+    private readonly Lock _gate = new();
+    private GraftNode? _node;
+    private GraftGroup? _found;
     private ClusterArchiver? _archiver;
     private ArchivedGroup? _group;
+    private volatile ArchiveHealth? _omission;
+    private bool _wasIncomplete;
+    private LogIndex _completeAt;
     private InventoryReader? _reader;
     private Inventory? _seen;
     private long _seenAt;
@@ -35,11 +46,12 @@ internal sealed class NodeArchive : IAsyncDisposable
 
     private NodeArchive(
         ArchiveSettings settings,
+        ArchivedData data,
         IArchiveStore store,
         ArchiveKeys keys,
         Action<string> log,
         TimeProvider time
-    ) => (_settings, _store, _keys, _log, _time) = (settings, store, keys, log, time);
+    ) => (_settings, _data, _store, _keys, _log, _time) = (settings, data, store, keys, log, time);
 
     /// <summary>The archive's location, without credentials.</summary>
     internal string Location => _store.Location;
@@ -47,42 +59,82 @@ internal sealed class NodeArchive : IAsyncDisposable
     internal TimeSpan Retention => _settings.Retention;
 
     /// <summary>The current archiving status.</summary>
-    internal ArchiveHealth Health => Volatile.Read(ref _archiver)?.Health ?? new ArchiveHealth(TimeSpan.Zero, null, "");
+    internal ArchiveHealth Health
+    {
+        get
+        {
+            ArchiveHealth health = Volatile.Read(ref _archiver)?.Health ?? new ArchiveHealth(TimeSpan.Zero, null, "");
+            return health.Trouble.Length == 0 && _omission is { } omission
+                ? omission with
+                {
+                    Behind = health.Behind,
+                }
+                : health;
+        }
+    }
+
+    /// <summary>The archived group, or null while it doesn't exist on this node.</summary>
+    internal GraftGroup? Group => _found ??= _data.Find();
 
     /// <summary>The restore points that this node has verified, or null if there are none.</summary>
     internal RestorableState? Restorable =>
-        Volatile.Read(ref _archiver) is { } archiver && _group!.HasFullData ? archiver.FindRestorable(_group) : null;
+        Volatile.Read(ref _archiver) is { } archiver
+        && Archived is { HasFullData: true } group
+        && archiver.FindRestorable(group) is var point
+        && point?.Covered >= FindCompleteIndex()
+            ? point
+            : null;
 
     /// <summary>Whose uploads this node has read back.</summary>
     internal ArchiveReadBack ReadBack => ReadBackOf(Restorable);
 
     /// <summary>The errors for the objects that this node has found corrupt.</summary>
-    internal IReadOnlyList<ArchiveException> Damaged => Volatile.Read(ref _archiver)?.FindDamaged(_group!) ?? [];
+    internal IReadOnlyList<ArchiveException> Damaged =>
+        Archived is { } group ? Volatile.Read(ref _archiver)?.FindDamaged(group) ?? [] : [];
 
     /// <inheritdoc cref="ClusterArchiver.Repairs"/>
     internal long Repairs => Volatile.Read(ref _archiver)?.Repairs ?? 0;
+
+    private ArchivedGroup? Archived
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _group ??=
+                    _node is { } node && Group is { } group
+                        ? new ArchivedGroup(node, group, _data.ChangesLibrary, _data.FindDamage, _time)
+                        : null;
+            }
+        }
+    }
 
     /// <summary>
     /// Opens the archive for settings that have already been validated. Doesn't contact the storage yet.
     /// </summary>
     /// <returns>Null if no archive is configured.</returns>
-    internal static NodeArchive? Open(ArchiveSettings settings, Action<string> log, TimeProvider time)
+    internal static NodeArchive? Open(
+        ArchiveSettings settings,
+        ArchivedData data,
+        Action<string> log,
+        TimeProvider time
+    )
     {
         if (settings.Url is not { } text || ArchiveUrl.Parse(text, out _) is not { } url)
         {
             return null;
         }
 
-        return new NodeArchive(settings, ArchiveStores.Open(url, time), settings.ReadKeys(), log, time);
+        return new NodeArchive(settings, data, ArchiveStores.Open(url, time), settings.ReadKeys(), log, time);
     }
 
     /// <summary>
     /// Returns the index above which the node's log must retain entries. See <see cref="NodeSeams.NeedsAbove"/>.
     /// </summary>
-    internal LogIndex NeedsAbove(GroupId group) => _needed.Above(group);
+    internal LogIndex NeedsAbove(GroupId group) => group == _data.Id ? _needed.Above(group) : new(ulong.MaxValue);
 
     /// <summary>Starts archiving once the node has been created.</summary>
-    internal void Begin(GraftNode node, Func<ReadOnlyMemory<byte>, bool> changesLibrary, Func<string?> findDamage)
+    internal void Begin(GraftNode node)
     {
         var verified = new VerifiedObjectsFile(_settings.DataDirectory, Location, _keys.Current?.Id ?? 0);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
@@ -95,26 +147,38 @@ internal sealed class NodeArchive : IAsyncDisposable
             LoadChecks = verified.Read,
             SaveChecks = verified.Write,
         };
-        var group = new ArchivedGroup(node, node.Group(), changesLibrary, findDamage, _time);
-        _group = group;
+        _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(
             ref _archiver,
-            new ClusterArchiver(location, node.Id, () => group.HasFullData ? [group] : [], _needed, options, _time)
+            new ClusterArchiver(
+                location,
+                node.Id,
+                () => Archived is { HasFullData: true } group ? [group] : [],
+                _needed,
+                options,
+                _time
+            )
         );
-        _watching = WatchAsync(group);
+        _watching = WatchAsync();
     }
 
     /// <summary>Adds the archive's state to this node's vitals.</summary>
-    internal NodeVitals AddTo(NodeVitals vitals, GroupStatus status)
+    /// <param name="vitals">The vitals.</param>
+    /// <param name="main">The status of the default group.</param>
+    internal async ValueTask<NodeVitals> AddToAsync(NodeVitals vitals, GroupStatus main)
     {
+        GroupStatus? status =
+            _data.Id == GraftNode.DefaultGroup ? main
+            : Group is { } group ? await group.StatusAsync()
+            : null;
         (ArchiveHealth health, RestorableState? point) = (Health, Restorable);
         return vitals with
         {
             Archive = Location,
             ArchiveTrouble = health.Trouble,
             ArchiveTroubleSince = health.Since,
-            ArchiveBehind = status.Role == Role.Leader ? health.Behind : null,
+            ArchiveBehind = status?.Role == Role.Leader ? health.Behind : null,
             ArchiveReadBack = ReadBackOf(point),
             ArchiveEntry = (long?)point?.Last.Value,
             ArchiveSince = point?.Since,
@@ -122,7 +186,7 @@ internal sealed class NodeArchive : IAsyncDisposable
 
             // The verifier notices a write up to a second late. Zero must mean that there is none.
             ArchiveLag =
-                point?.Lag == TimeSpan.Zero && status.Commit > point.Covered
+                point?.Lag == TimeSpan.Zero && status?.Commit > point.Covered
                     ? TimeSpan.FromMilliseconds(1)
                     : point?.Lag,
         };
@@ -130,7 +194,7 @@ internal sealed class NodeArchive : IAsyncDisposable
 
     /// <inheritdoc cref="ClusterArchiver.SendBaseAsync"/>
     internal Task<ArchivedBase> SendBaseAsync(CancellationToken cancellation) =>
-        _archiver!.SendBaseAsync(_group!, cancellation);
+        _archiver!.SendBaseAsync(Archived!, cancellation);
 
     /// <summary>Lists the restorable contents of the archive. The result is cached briefly.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
@@ -173,8 +237,34 @@ internal sealed class NodeArchive : IAsyncDisposable
         : point.HasOthers ? ArchiveReadBack.Mixed
         : ArchiveReadBack.Own;
 
+    // Returns an index from which the states are valid restore points, or null while the newest state isn't one.
+    private LogIndex? FindCompleteIndex()
+    {
+        bool isIncomplete = _data.IsIncomplete();
+        lock (_gate)
+        {
+            _completeAt = _wasIncomplete ? Group?.Applied ?? default : _completeAt;
+            _wasIncomplete = isIncomplete;
+            return isIncomplete ? null : _completeAt;
+        }
+    }
+
+    private async Task CheckOtherTablesAsync()
+    {
+        try
+        {
+            _omission = await _data.HasOtherTables(_ending.Token)
+                ? _omission ?? new ArchiveHealth(TimeSpan.Zero, _time.GetUtcNow(), OtherTables)
+                : null;
+        }
+        catch (GraftException)
+        {
+            // The node is starting or stopping, so the last result stands.
+        }
+    }
+
     // Keeps the Raft log within the disk budget, and logs a message when archiving fails or recovers.
-    private async Task WatchAsync(ArchivedGroup group)
+    private async Task WatchAsync()
     {
         string lastLogged = "";
         TimeSpan pause = FirstInterval;
@@ -183,8 +273,10 @@ internal sealed class NodeArchive : IAsyncDisposable
             while (true)
             {
                 _needed.IsSuspended =
-                    !group.HasFullData
+                    Archived is { HasFullData: false }
                     || (_settings.DataDirectory is { } directory && LogRetentionBudget.IsExceeded(directory));
+                _ = FindCompleteIndex();
+                await CheckOtherTablesAsync();
                 string trouble = Health.Trouble;
                 if (trouble.Length > 0 != lastLogged.Length > 0)
                 {

@@ -382,7 +382,9 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 backup is null ? "no node has a record of a backup" : "the last backup is more than two days old",
                 "replication doesn't protect against mistakes such as dropping a table",
-                $"graft backup FILE{Here}"
+                reports.Any(static report => report.Vitals?.ProgramRoots.Length > 0)
+                    ? $"graft backup --all DIRECTORY{Here}"
+                    : $"graft backup FILE{Here}"
             );
         }
     }

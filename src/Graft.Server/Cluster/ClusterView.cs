@@ -43,6 +43,9 @@ internal sealed class ClusterView
     /// <summary>The archive for this node's writes, or null if archiving is off.</summary>
     internal NodeArchive? Archive { get; init; }
 
+    /// <summary>Whether this node was started with <c>graft run</c>.</summary>
+    internal bool HasApplication { get; init; }
+
     /// <summary>The leader's view of the members, cached for callers that can't wait.</summary>
     internal LeaderView Leader { get; }
 

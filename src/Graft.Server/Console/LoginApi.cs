@@ -158,6 +158,7 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
                     ["node"] = caller is null ? null : cluster.Node.Id.ToString(),
                     ["node_name"] = caller is null ? null : cluster.Node.Name,
                     ["version"] = NodeHealthCollector.Version,
+                    ["application"] = caller is not null && cluster.HasApplication,
                 }
             )
         );

@@ -34,7 +34,7 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
                 QueryAsync(exchange, statements, time, exchange.Caller.UserOfReads)
             );
             await sizes.AddAsync();
-            tree.Bytes = ((await vitals.ReadAsync()).DatabaseBytes, true);
+            tree.Bytes = (await SizeAsync(exchange), true);
         }
 
         await exchange.RespondLargeAsync(output => tree.Write(output, exchange.Parameters.Has("pretty")));
@@ -48,13 +48,14 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
     {
         string sql = JsonTree.ReadOnlyText(await exchange.ReadBodyAsync(), "sql")
             ?? throw new RequestRefusedException("the request body must be {\"sql\":\"SELECT …\"}");
-        SqlDescription description = await database.DescribeAsync(
-            new SqlStatement(sql),
-            exchange.Caller.UserOfReads,
-            exchange.Asker,
-            exchange.Timeout,
-            exchange.Aborted
-        );
+        SqlDescription description = await DatabaseOf(exchange)
+            .DescribeAsync(
+                new SqlStatement(sql),
+                exchange.Caller.UserOfReads,
+                exchange.Asker,
+                exchange.Timeout,
+                exchange.Aborted
+            );
         JsonObject answer = description.Failure is { } failure
             ? new JsonObject { ["error"] = failure.Message }
             : PlanOf(
@@ -71,6 +72,22 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
                 )
             );
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, answer));
+    }
+
+    private ISqlDatabase DatabaseOf(RequestContext exchange) => database.Named(exchange.Parameters.Find("database"));
+
+    private async Task<long?> SizeAsync(RequestContext exchange)
+    {
+        if (await DatabaseOf(exchange).FindOtherGroupAsync(exchange.Timeout, exchange.Aborted) is null)
+        {
+            return (await vitals.ReadAsync()).DatabaseBytes;
+        }
+
+        SqlStatement[] pragmas = [new("PRAGMA page_count"), new("PRAGMA page_size")];
+        SqlAnswer answer = await QueryAsync(exchange, pragmas, exchange.Timeout, user: null);
+        return answer.Results is [SqlRows { Count: 1 } count, SqlRows { Count: 1 } size]
+            ? count[0][0].Integer * size[0][0].Integer
+            : null;
     }
 
     private static SqlParameter NullParameterFor(string? parameter) =>
@@ -116,13 +133,8 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
             RowsMax = int.MaxValue,
             AnswerBytesMax = AnswerBytesMax,
         };
-        SqlRead read = await database.QueryAsync(
-            query,
-            static () => AnswerBytesMax,
-            ReadConsistency.Local,
-            exchange.Timeout,
-            exchange.Aborted
-        );
+        SqlRead read = await DatabaseOf(exchange)
+            .QueryAsync(query, static () => AnswerBytesMax, ReadConsistency.Local, exchange.Timeout, exchange.Aborted);
         return read.Answer;
     }
 }

@@ -25,6 +25,18 @@ internal interface ISqlDatabase
     private static NotSupportedException NoReplicationMode =>
         new("Only a cluster whose state machine is SQLite has a replication mode.");
 
+    /// <summary>
+    /// Selects one of the databases of a <c>graft run</c> application. Other servers have one database, and ignore the
+    /// name.
+    /// </summary>
+    ISqlDatabase Named(string? database) => this;
+
+    /// <summary>Returns the group whose log indexes reads report, or null if that is the default group.</summary>
+    ValueTask<GraftGroup?> FindOtherGroupAsync(TimeSpan timeout, CancellationToken cancellation) => default;
+
+    /// <summary>Throws if the database rejects all writes, because a <c>graft run</c> application owns it.</summary>
+    ValueTask EnsureWritableAsync(TimeSpan timeout, CancellationToken cancellation) => default;
+
     /// <summary>Replicates a request. Throws the same exceptions as <see cref="GraftGroup.WriteAsync"/>.</summary>
     ValueTask<SqlWritten> ExecuteAsync(SqlRequest request, WriteOptions options, CancellationToken cancellation);
 

@@ -99,7 +99,7 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
-        vitals = WithChanges(_cluster.Archive?.AddTo(vitals, status) ?? vitals);
+        vitals = WithChanges(_cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals);
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
     }
 

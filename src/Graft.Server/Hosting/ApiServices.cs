@@ -49,7 +49,7 @@ internal sealed class ApiServices : IAsyncDisposable
         Data = new DataApi(database, cluster, _queue);
         Administration = new AdministrationApi(cluster, _queue, Vitals, logins);
         Events = new EventStream(cluster, alarms, Vitals, History, logins, timeline, closing);
-        Changes = new ChangesApi(cluster, database, logins, hasApplication: parts.BackUp is not null, closing);
+        Changes = new ChangesApi(cluster, database, logins, hasApplication: parts.Application is not null, closing);
         if (database.Machine is { } sqlite)
         {
             _webhooks = new WebhookDispatcher(cluster.Node, database, options, TimeProvider.System);

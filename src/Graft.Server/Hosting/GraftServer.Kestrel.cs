@@ -1,4 +1,5 @@
 using System.Net;
+using Graft.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -123,5 +124,17 @@ public sealed partial class GraftServer
                         )
                     )
         );
+    }
+
+    private static async Task<IPAddress> ResolveAsync(NodeAddress listen, CancellationToken cancellation)
+    {
+        try
+        {
+            return await SocketNetwork.ResolveAsync(listen.Host, cancellation);
+        }
+        catch (System.Net.Sockets.SocketException exception)
+        {
+            throw new IOException($"Can't listen on {listen}: {exception.Message}", exception);
+        }
     }
 }

@@ -138,6 +138,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
         var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true });
         var accounts = new AccountMonitor(machine, TimeProvider.System);
+        ApplicationRouter? router = parts.Application is { } application ? new(application) : null;
         SqliteDatabase? database = null;
         var seams = new ServerDependencies
         {
@@ -146,8 +147,11 @@ public sealed partial class GraftServer : IAsyncDisposable
             Database = group =>
             {
                 accounts.Attach(group);
-                return new ReplicatedDatabase(database = new SqliteDatabase(group, machine));
+                var own = new ReplicatedDatabase(database = new SqliteDatabase(group, machine));
+                router?.Attach(database);
+                return router is null ? own : new RoutedDatabase(own, router);
             },
+            Router = router,
             Accounts = () => machine.Accounts,
             AccountState = () => accounts.State,
             WaitForAccounts = accounts.WaitAsync,
@@ -244,18 +248,6 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
     }
 
-    private static async Task<IPAddress> ResolveAsync(NodeAddress listen, CancellationToken cancellation)
-    {
-        try
-        {
-            return await SocketNetwork.ResolveAsync(listen.Host, cancellation);
-        }
-        catch (System.Net.Sockets.SocketException exception)
-        {
-            throw new IOException($"Can't listen on {listen}: {exception.Message}", exception);
-        }
-    }
-
     private async Task RunAsync(ServerDependencies seams, SharedPort port, CancellationToken cancellation)
     {
         _time = seams.Time;
@@ -300,7 +292,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         var alarms = new Alarms();
         var revokedSessions = new RevokedSessions(_options.DataDirectory, TimeProvider.System);
         node.OnAlarm += alarms.Add;
-        _archive = NodeArchive.Open(_options.ArchiveSettings, LogArchive, TimeProvider.System);
+        _archive = NodeArchive.Open(_options.ArchiveSettings, ArchivedDataOf(seams), LogArchive, TimeProvider.System);
         var nodeSeams = new NodeSeams
         {
             Disk = seams.Disk ?? new FileDisk(_options.DataDirectory!),
@@ -308,6 +300,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Network = port,
             Guard = authenticator,
+            Router = seams.Router,
             Turns = seams.Turns,
             Vitals = async () =>
                 seams.Parts.Vitals(
@@ -331,7 +324,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
         first?.End();
         seams.SetMixedClusterSize(_bootstrap?.MixedClusterSize ?? 0);
-        _archive?.Begin(_node, seams.ChangesLibrary, seams.FindDamage);
+        _archive?.Begin(_node);
 
         // By now this process has exclusive use of the directory.
         _options.DeleteUploads();
@@ -345,6 +338,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Network = port,
             Secret = () => authenticator.Credential,
             Archive = _archive,
+            HasApplication = seams.Parts.Application is not null,
         };
         CookieAuthentication? pages = _console is null
             ? null

@@ -10,7 +10,7 @@ internal static class RouteTable
     {
         ClusterView cluster = services.Cluster;
         var transactions = new TransactionApi(services.Database, cluster);
-        var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.BackUp);
+        var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.Application);
         return
         [
             .. RqliteRoutes(services, transactions, files),
@@ -19,6 +19,7 @@ internal static class RouteTable
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files).Routes,
+            .. parts.ApiRoutes(cluster, services.Vitals),
             .. parts.Routes(cluster),
         ];
     }

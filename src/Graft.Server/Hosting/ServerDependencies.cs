@@ -46,6 +46,9 @@ internal sealed record ServerDependencies
     /// <summary>Schedules when expensive writes enter the log.</summary>
     internal IWriteTurns? Turns { get; init; }
 
+    /// <summary>Routes SQL to the databases of the <c>graft run</c> application. Null if there is none.</summary>
+    internal ApplicationRouter? Router { get; init; }
+
     /// <summary>Extensions added to the server.</summary>
     internal ServerParts Parts { get; init; } = new();
 

@@ -14,12 +14,12 @@ internal sealed record ServerParts
     /// <summary>Adds to the node's health report.</summary>
     internal Func<NodeVitals, NodeVitals> Vitals { get; init; } = static vitals => vitals;
 
-    /// <summary>
-    /// Backs up a named database of the <c>graft run</c> application instead of the server's own database. Null if
-    /// there is no application. The Boolean argument allows this node's possibly stale copy to be used. Returns whether
-    /// all of the application's databases have now been backed up.
-    /// </summary>
-    internal Func<string?, bool, Stream, CancellationToken, Task<bool>>? BackUp { get; init; }
+    /// <summary>The data of the <c>graft run</c> application, or null if there is no application.</summary>
+    internal IApplicationData? Application { get; init; }
+
+    /// <summary>Additional HTTP routes that need the node's health collector.</summary>
+    internal Func<ClusterView, NodeHealthCollector, IReadOnlyList<Route>> ApiRoutes { get; init; } =
+        static (_, _) => [];
 
     /// <summary>Additional HTTP routes.</summary>
     internal Func<ClusterView, IReadOnlyList<Route>> Routes { get; init; } = static _ => [];

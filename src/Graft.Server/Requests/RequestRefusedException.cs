@@ -15,4 +15,7 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
 
     /// <summary>Whether the body was a valid request without any statements.</summary>
     internal bool IsEmptyRequest { get; init; }
+
+    /// <summary>Whether the request was a write to a read-only database.</summary>
+    internal bool IsReadOnly { get; init; }
 }

@@ -43,4 +43,7 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
 
     /// <summary>Whether a parameter that no statement uses is an error.</summary>
     public bool BindStrictly { get; init; }
+
+    /// <summary>The database of a <c>graft run</c> application to read, or null for the default.</summary>
+    internal string? Database { get; init; }
 }

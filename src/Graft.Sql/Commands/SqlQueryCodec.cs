@@ -16,6 +16,9 @@ internal static class SqlQueryCodec
 
     // Kind 6 is a ChangeQuery.
 
+    // Names the database of a graft run application. This prefix directly precedes the statements.
+    private const byte In = 7;
+
     // The largest value that fits in a TimeSpan.
     private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
 
@@ -29,6 +32,7 @@ internal static class SqlQueryCodec
             + SqlByteWriter.SizeOf(query.RowsMax)
             + SqlByteWriter.SizeOf(query.AnswerBytesMax)
             + (query.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(query.User))
+            + (query.Database is null ? 0 : 2 + SqlByteWriter.SizeOfText(query.Database))
             + (
                 query.Asker is not var (from, place)
                     ? 0
@@ -43,6 +47,13 @@ internal static class SqlQueryCodec
         if (query.User is { } user)
         {
             WriteAs(writer, user);
+        }
+
+        if (query.Database is { } database)
+        {
+            writer.Write(SqlFormat.Version);
+            writer.Write(In);
+            writer.WriteText(database);
         }
 
         writer.Write(SqlFormat.Version);
@@ -83,12 +94,28 @@ internal static class SqlQueryCodec
         return new ReaderQuery(asker, user, head, items.Rest);
     }
 
+    /// <summary>Prepares an encoded query that may name a database.</summary>
+    /// <exception cref="SqlFormatException">The header is malformed.</exception>
+    internal static ReaderQuery ForReader(ReadOnlyMemory<byte> query, QueryPrincipal asker, out string? database)
+    {
+        (query, database) = (ReadAs(query, out string? user), null);
+        if (query.Span is [SqlFormat.Version, In, ..])
+        {
+            var reader = new SqlByteReader(query[2..]);
+            database = reader.ReadText("the length of a database name");
+            query = reader.Rest;
+        }
+
+        SqlQueryHead head = ReadHead(query, out SqlByteReader items);
+        return new ReaderQuery(asker, user, head, items.Rest);
+    }
+
     /// <summary>Encodes a query for the account list.</summary>
     internal static byte[] EncodeAccounts() => [SqlFormat.Version, Accounts];
 
     internal static bool IsForAccounts(ReadOnlySpan<byte> query) => query is [SqlFormat.Version, Accounts];
 
-    internal static bool IsOfStatements(ReadOnlySpan<byte> query) => query is [SqlFormat.Version, Statements, ..];
+    internal static bool IsOfStatements(ReadOnlySpan<byte> query) => query is [SqlFormat.Version, Statements or In, ..];
 
     internal static bool IsForTransaction(ReadOnlySpan<byte> query) => query is [SqlFormat.Version, Transaction, ..];
 
@@ -172,6 +199,11 @@ internal static class SqlQueryCodec
     {
         reader = new SqlByteReader(query);
         byte kind = reader.ReadVersionAndKind("a query");
+        if (kind == In)
+        {
+            throw new SqlFormatException("Only a node of graft run has named databases. Omit the database's name.");
+        }
+
         if (kind != Statements)
         {
             throw new SqlFormatException($"Expected a query of kind {Statements}, found kind {kind}.", isUnknown: true);

@@ -6,7 +6,7 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A VFS that serves a <see cref="DatabaseView"/> at <see cref="Path"/>, with private rollback and statement journals
+/// A VFS that serves a view of a database at <see cref="Path"/>, with private rollback and statement journals
 /// and no WAL. All other files, such as those of sorts and of <c>VACUUM INTO</c>, go to the underlying VFS.
 /// </summary>
 /// <remarks>Use all connections to the view from one thread at a time.</remarks>
@@ -21,7 +21,7 @@ internal sealed unsafe class PageVfs : IVfs
 
     private readonly ConnectionFactory _files;
     private readonly VfsTable* _under;
-    private readonly DatabaseView _view;
+    private readonly IManagedFile _view;
     private readonly Func<RollbackJournal> _newJournal;
     private readonly Action? _onDisposed;
     private readonly List<RollbackJournal> _journals = [];
@@ -35,7 +35,7 @@ internal sealed unsafe class PageVfs : IVfs
     /// <exception cref="SqliteException">The underlying VFS has been disposed.</exception>
     internal PageVfs(
         ConnectionFactory files,
-        DatabaseView view,
+        IManagedFile view,
         Func<RollbackJournal> newJournal,
         Action? onDisposed = null
     )

@@ -26,6 +26,9 @@ internal sealed class QueryService(
     /// <summary>The results of recent writes.</summary>
     internal RecentResultCache RecentResults { get; } = new();
 
+    /// <summary>Creates a service for another database, with the same accounts and spill storage.</summary>
+    internal QueryService With(ReaderPool pool) => new(() => pool, accounts, static _ => { }, newScratch, time, inline);
+
     /// <summary>Runs a query.</summary>
     /// <returns>The encoded result.</returns>
     /// <exception cref="SqlFormatException">The query is malformed.</exception>
@@ -185,7 +188,7 @@ internal sealed class QueryService(
                 var reads = ReadErrorWatch.Start();
                 run();
                 reads.ThrowIfFailed();
-                reader.Pin?.ThrowIfFailed();
+                reader.ThrowIfUnreadable();
             });
             reader.End();
             isReusable = true;
@@ -200,7 +203,7 @@ internal sealed class QueryService(
         }
         catch (SqliteException exception)
         {
-            reader.Pin?.ThrowIfFailed();
+            reader.ThrowIfUnreadable();
             failed(exception);
             throw;
         }

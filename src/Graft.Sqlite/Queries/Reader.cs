@@ -19,19 +19,21 @@ internal sealed class Reader : IDisposable
     private readonly SqliteStatement _end;
     private readonly SqliteStatement _schema;
     private long _schemaVersion = -1;
+    private (SchemaCosts Costs, SchemaNames Names) _known = (SchemaCosts.Empty, SchemaNames.Empty);
     private byte[] _timeZone = [];
     private volatile bool _isReading;
 
-    /// <summary>Takes ownership of a connection.</summary>
+    /// <summary>Takes ownership of a connection, and of the view if the database is another program's.</summary>
     internal Reader(
         SqliteConnection connection,
         SqliteConnection functions,
         SqlRules rules,
         TimeProvider time,
-        bool inline
+        bool inline,
+        PinnedView? external = null
     )
     {
-        (Connection, Rules) = (connection, rules);
+        (Connection, Rules, External) = (connection, rules, external);
         Hooks = new ReaderHooks(connection, time);
         Functions = new MeteredFunctions(connection, functions, SqlErrors.Standard, isQuery: true, marksSubtypes: true);
         Worker = new SqliteWorker("SQLite reader", inline);
@@ -47,7 +49,9 @@ internal sealed class Reader : IDisposable
             _begin = connection.Prepare("BEGIN");
             _end = connection.Prepare("COMMIT");
             _pinSnapshot = connection.Prepare(
-                $"SELECT value FROM _graft_setting WHERE name='{WriterSession.TimeZoneSetting}'"
+                external is null
+                    ? $"SELECT value FROM _graft_setting WHERE name='{WriterSession.TimeZoneSetting}'"
+                    : "SELECT name FROM sqlite_master WHERE rowid=0"
             );
             _schema = connection.Prepare("PRAGMA schema_version");
         }
@@ -79,10 +83,10 @@ internal sealed class Reader : IDisposable
     internal SqlMeasure Measure { get; } = new(isExact: true);
 
     /// <summary>The compile costs of the schema's names, as of the last <see cref="RefreshSchema"/>.</summary>
-    internal SchemaCosts Costs { get; private set; } = SchemaCosts.Empty;
+    internal SchemaCosts Costs => _known.Costs;
 
     /// <summary>The schema's names, as of the last <see cref="RefreshSchema"/>.</summary>
-    internal SchemaNames Names { get; private set; } = SchemaNames.Empty;
+    internal SchemaNames Names => _known.Names;
 
     /// <summary>Records the duration of each statement; null if durations are not recorded.</summary>
     internal StatementTimes? Times { get; init; }
@@ -91,6 +95,9 @@ internal sealed class Reader : IDisposable
     /// The version that the connection reads, which the reader owns; null if the connection reads a WAL database.
     /// </summary>
     internal ReaderPin? Pin { get; init; }
+
+    /// <summary>The pinned state of another program's database; null for the node's own database.</summary>
+    internal PinnedView? External { get; }
 
     /// <summary>The node's recent temporary names; null under statement replication.</summary>
     internal RecentTemporaryNames? TemporaryNames => Pin?.Pages.Factory.TemporaryNames;
@@ -130,6 +137,14 @@ internal sealed class Reader : IDisposable
         Connection.Dispose();
         Functions.Dispose();
         Pin?.Dispose();
+        External?.Dispose();
+    }
+
+    /// <inheritdoc cref="ReaderPin.ThrowIfFailed"/>
+    internal void ThrowIfUnreadable()
+    {
+        Pin?.ThrowIfFailed();
+        External?.ThrowIfFailed();
     }
 
     /// <summary>Like <see cref="Begin"/>, for a pooled reader, which pins no version while idle.</summary>
@@ -172,8 +187,8 @@ internal sealed class Reader : IDisposable
         {
             Cache.Clear();
             SchemaObject[] objects = SchemaObject.ReadAll(Connection);
-            Costs = new SchemaCosts(objects, isExact: true, isBounded: true);
-            Names = new SchemaNames(Connection, objects, Costs);
+            var costs = new SchemaCosts(objects, isExact: true, isBounded: true);
+            _known = (costs, new SchemaNames(Connection, objects, costs));
             Hooks.Authorizer.ViewsOfOwn = Names.ViewsOfOwn;
             _schemaVersion = version;
         }

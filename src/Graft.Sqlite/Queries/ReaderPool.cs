@@ -44,6 +44,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     private bool _retired;
     private ReaderPool? _next;
 
+    /// <summary>Whether a reader may serve more than one query. If not, it takes its snapshot when opened.</summary>
+    internal bool ReusesReaders { get; init; } = true;
+
     private bool MayAdmit => !_isHeld && !_isClosed && !_retired;
 
     private bool HasAllStreams_NeedsLock => _busy.Count(static reader => reader.IsStream) >= _streamsMax;
@@ -106,7 +109,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         lock (_gate)
         {
             End_NeedsLock(reader);
-            bool isKept = isSound && !_retired;
+            bool isKept = isSound && !_retired && ReusesReaders;
             if (isKept)
             {
                 _idle.Push(reader);
@@ -322,7 +325,14 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
                 if (!next.Completion.TrySetResult((this, reader)))
                 {
                     End_NeedsLock(reader);
-                    _idle.Push(reader);
+                    if (ReusesReaders)
+                    {
+                        _idle.Push(reader);
+                    }
+                    else
+                    {
+                        reader.Dispose();
+                    }
                 }
             }
             catch (SqliteException exception)

@@ -68,7 +68,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         if (call.Kind == RemoteCallKind.Read)
         {
-            return await ReadAsync(SqlQueryCodec.ForReader(call.Body, asker), user, cancellation);
+            return await ReadAsync(queries, SqlQueryCodec.ForReader(call.Body, asker), user, cancellation);
         }
 
         if (call.Node != Self.Value)
@@ -136,7 +136,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
     private static SqlRequest StatementsOf(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.Decode(command) ?? throw new SqlFormatException("Expected statements for a transaction.");
 
-    private async ValueTask<ReadOnlyMemory<byte>> ReadAsync(
+    /// <summary>Starts a query whose result the client fetches in parts, and returns the first part.</summary>
+    internal async ValueTask<ReadOnlyMemory<byte>> ReadAsync(
+        QueryService database,
         ReaderQuery query,
         string? user,
         CancellationToken cancellation
@@ -154,7 +156,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             : RemoteCall.EncodeAnswer(
                 (
                     await results.BeginAsync(
-                        queries.Begin(query with { User = user ?? query.User }, CancellationToken.None),
+                        database.Begin(query with { User = user ?? query.User }, CancellationToken.None),
                         query.Asker,
                         user,
                         cancellation

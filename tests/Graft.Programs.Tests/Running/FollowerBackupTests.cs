@@ -23,7 +23,11 @@ public sealed class FollowerBackupTests : IDisposable
         ulong run = (await leader.Group().WriteAsync(PageCommand.BeginRun, default, Token)).Index.Value;
         byte[] commit = Transaction.Encode(PageCommandKind.Commit, run, "shop.db", 1, 0, 1, [(1, page)]);
         await leader.Group().WriteAsync(commit, default, Token);
-        var backup = new ProgramBackup(
+        PageStateMachine? machine = null;
+        await follower
+            .Group()
+            .VisitAsync(each => machine = (PageStateMachine)each, ReadConsistency.Local, default, Token);
+        var backup = new ProgramData(
             new ProgramOptions
             {
                 Command = ["site"],
@@ -31,11 +35,13 @@ public sealed class FollowerBackupTests : IDisposable
                 Machines = [],
                 Supervisor = [],
                 Home = _folder.FullName,
-            }
+            },
+            machine!,
+            follower.Group
         );
         using var copy = new MemoryStream();
 
-        bool isComplete = await backup.WriteAsync(follower.Group(), name: null, isLocal: false, copy, Token);
+        bool isComplete = await backup.CopyAsync(name: null, isLocal: false, copy, isBackup: true, Token);
 
         Assert.True(isComplete);
         Assert.Equal(page, copy.ToArray());

@@ -1,23 +1,31 @@
+using Graft.DatabasePages;
+
 namespace Graft.Programs.Tests;
 
 public sealed class ProgramBackupTests
 {
-    [Fact]
-    public void A_backup_counts_only_when_every_database_has_been_copied()
+    [Theory]
+    [InlineData(false, "- - complete - complete")]
+    [InlineData(true, "- - - - -")]
+    public async Task A_backup_counts_only_when_all_data_has_been_copied(bool hasFiles, string expected)
     {
-        var backup = new ProgramBackup(
+        await using var machine = new PageStateMachine(new PageOptions { Directory = "" }, TimeProvider.System);
+        var data = new ProgramData(
             new ProgramOptions
             {
                 Command = ["site"],
                 Databases = [new ProgramDatabase("a.db", "a.db"), new ProgramDatabase("b.db", "b.db")],
+                Roots = hasFiles ? [new ProgramRoot("data", "/data")] : [],
                 Machines = [],
                 Supervisor = [],
                 Home = "",
-            }
+            },
+            machine,
+            static () => null
         );
 
         string[] copied = ["a.db", "a.db", "b.db", "b.db", "a.db"];
 
-        Assert.Equal([false, false, true, false, true], copied.Select(backup.CompletesBackup));
+        Assert.Equal(expected, string.Join(' ', copied.Select(name => data.CompletesBackup(name) ? "complete" : "-")));
     }
 }

@@ -110,13 +110,31 @@ export function sentence(error) {
   return names.in(error instanceof Error ? error.message : String(error));
 }
 
+const databaseKey = 'graft database';
+
+/** @returns {string | null} The database of a graft run application that this tab shows; null for the default. */
+export function chosenDatabase() {
+  try {
+    return sessionStorage.getItem(databaseKey);
+  } catch {
+    // Storage may be blocked.
+    return null;
+  }
+}
+
+/** @param {string} name The database that this tab's data pages show from now on. */
+export function chooseDatabase(name) {
+  sessionStorage.setItem(databaseKey, name);
+}
+
 /**
  * Returns the URL of a server path relative to this page, because a proxy may serve `/ui/` under a path prefix.
  * @param {string} path The path as documented, such as `/api/v1/log`.
  * @param {Query} [query]
  */
 export function address(path, query = {}) {
-  const parts = Object.entries(query)
+  const isOfData = /^\/(db\/|api\/v1\/(schema|plan)$)/.test(path);
+  const parts = Object.entries({ database: isOfData ? chosenDatabase() : null, ...query })
     .filter(([, value]) => value !== undefined && value !== null && value !== false)
     .map(
       ([name, value]) => encodeURIComponent(name) + (value === true ? '' : `=${encodeURIComponent(String(value))}`),

@@ -18,7 +18,7 @@ import { settings } from './settings.js';
  *   quorum: { voters: number, needed: number, reachable: number, tolerance: number } }} Cluster
  * @typedef {{ required: boolean, name: string | null, permissions: string[], admin: boolean, read_only: boolean,
  *   expires: string | null, cluster: string | null, node: string | null, node_name: string | null,
- *   version: string }} Login
+ *   version: string, application?: boolean }} Login
  */
 
 /** The number of samples to keep: 15 minutes at one per second. */

@@ -290,7 +290,9 @@ function link(page, hash, levels) {
 
 /** @param {import('./pages.js').PageEntry} page */
 function isAllowed(page) {
-  return !page.needs || live.login === null || has(page.needs);
+  return page.needsApplication
+    ? live.login?.application === true
+    : !page.needs || live.login === null || has(page.needs);
 }
 
 let lastLeader = /** @type {string | null | undefined} */ (undefined);

@@ -7,6 +7,7 @@
  * @property {string} title
  * @property {string} [keys] The global shortcut that opens the page.
  * @property {string} [needs] The permission required to view the page.
+ * @property {boolean} [needsApplication] Whether the page exists only under graft run.
  * @property {string} [group] The navigation group. Pages without one are reached only from other pages.
  * @property {string} [icon]
  * @property {() => Promise<{ default: import('../core/page.js').Create }>} load
@@ -21,6 +22,14 @@ export const pages = [
     group: 'Cluster',
     icon: 'overview',
     load: () => import('../pages/overview.js'),
+  },
+  {
+    path: 'application',
+    title: 'Application',
+    needsApplication: true,
+    group: 'Cluster',
+    icon: 'play',
+    load: () => import('../pages/application.js'),
   },
   {
     path: 'members',

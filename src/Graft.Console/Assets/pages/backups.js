@@ -75,6 +75,7 @@ export default function backups(page) {
     render() {
       const cluster = live.cluster;
       const isAlone = cluster !== null && ['No quorum', 'No leader'].includes(verdict(cluster).word);
+      const isApplication = live.login?.application === true;
       const bytes = live.metric?.database_size;
       const link = address('/db/backup', {
         compress: choice.form === 'gz',
@@ -90,7 +91,9 @@ export default function backups(page) {
             h('p', { role: 'status' }, `Restored ${choice.restored} on all nodes.`),
             h('a', { href: to('schema') }, 'View tables'),
           ),
-        !mayChange('write') && notice('info', 'You can download backups. Restoring a backup requires write access.'),
+        !isApplication &&
+          !mayChange('write') &&
+          notice('info', 'You can download backups. Restoring a backup requires write access.'),
         archivePanel(archive.data, Boolean(archive.error)),
         h(
           'div.columns',
@@ -99,8 +102,7 @@ export default function backups(page) {
             h('p', 'A consistent copy of the whole database in one file. Writes continue during the backup.'),
             h(
               'dl.facts',
-              h('dt', 'Estimated size'),
-              h('dd', size(bytes)),
+              !isApplication && [h('dt', 'Estimated size'), h('dd', size(bytes))],
               h('dt', 'Last backup'),
               h('dd', all.data === null ? '…' : last() ? when(last()) : 'none recorded', notHeard()),
             ),
@@ -111,7 +113,8 @@ export default function backups(page) {
               form('gz', 'SQLite file, compressed', 'Compressed with gzip.'),
               form('sql', 'SQL dump', 'SQL statements that recreate the schema and data.'),
             ),
-            choice.form !== 'sql' &&
+            !isApplication &&
+              choice.form !== 'sql' &&
               h(
                 'label.check',
                 h('input', {
@@ -150,7 +153,9 @@ export default function backups(page) {
               ),
             ),
           ),
-          mayChange('write') &&
+          isApplication && applicationPanel(servingNode()?.address ?? location.host),
+          !isApplication &&
+            mayChange('write') &&
             panel(
               'Restore',
               h('p', 'Restoring a database replaces all data on every node. Users, tokens and membership are kept.'),
@@ -174,8 +179,24 @@ export default function backups(page) {
               ),
             ),
         ),
-        has('admin') && isArchived() && undo(),
+        !isApplication && has('admin') && isArchived() && undo(),
       ];
     },
   };
+}
+
+/** @param {string} node The address for the commands. */
+function applicationPanel(node) {
+  return panel(
+    'Databases and files',
+    h(
+      'p',
+      'A download contains one database and no files. If there are several databases, choose one on the ',
+      h('a', { href: to('application') }, 'Application'),
+      ' page. To back up all databases and replicated files, run:',
+    ),
+    command(`graft backup --all site-$(date +%F) -c ${node}`),
+    h('p', 'A restore stops the application, replaces its data, and starts it again:'),
+    command(`graft restore BACKUP -c ${node}`),
+  );
 }

@@ -1,0 +1,80 @@
+using Graft.Network;
+using Graft.Programs;
+
+namespace Graft.Cli;
+
+/// <summary>A downloaded copy of all databases and files of a <c>graft run</c> application.</summary>
+/// <param name="Totals">The contents.</param>
+/// <param name="Node">The node that served the backup.</param>
+/// <param name="Index">A log index of the page group, up to which the backup contains every change.</param>
+internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Index)
+{
+    /// <summary>Implements <c>graft backup --all</c>.</summary>
+    internal static async Task<int> RunAsync(
+        Invocation run,
+        Connection connection,
+        string path,
+        bool isStale,
+        CancellationToken cancellationToken
+    )
+    {
+        TreeFiles.ThrowIfExists(path, "choose a new directory for each backup");
+        TreeBackup backup = await FetchAsync(run, connection, path, isStale, cancellationToken);
+        await run.Terminal.Out.WriteAsync(
+            run.IsJson ? JsonText.OfKind("ApplicationBackup", json =>
+                {
+                    json.WriteString("directory", path);
+                    json.WriteNumber("bytes", backup.Totals.Bytes);
+                    json.WriteNumber("databases", backup.Totals.Databases);
+                    json.WriteNumber("files", backup.Totals.Files);
+                    json.WriteNumber("index", backup.Index);
+                    json.WriteString("node", backup.Node.ToString());
+                })
+            : run.IsQuiet ? ""
+            : $"{path}  {TreeFiles.Describe(backup.Totals)}\n"
+                + $"copied from {backup.Node}, with all changes up to index {Words.Number(backup.Index)}\n"
+        );
+        return 0;
+    }
+
+    /// <summary>Downloads a backup into a new directory, which appears only when complete and durable.</summary>
+    internal static async Task<TreeBackup> FetchAsync(
+        Invocation run,
+        Connection connection,
+        string path,
+        bool isStale,
+        CancellationToken cancellationToken
+    )
+    {
+        TreeFiles.ThrowIfUnsupported();
+        path = Path.TrimEndingDirectorySeparator(path);
+        using var scratch = new ScratchDirectory(path);
+        using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellationToken));
+        try
+        {
+            string file = scratch.PathOf("bundle");
+            string address = $"api/v1/program/backup{(isStale ? "?noleader" : "")}";
+            ulong? index = (await Backup.DownloadAsync(run, http, file, address, cancellationToken)).Index;
+            await using FileStream bundle = File.OpenRead(file);
+            TreeBundle.Verify(bundle);
+            TreeTotals totals = TreeFiles.WriteDirectory(
+                TreeBundle.Read(bundle),
+                null,
+                scratch,
+                path,
+                cancellationToken
+            );
+            return new TreeBackup(totals, http.Node, index ?? 0);
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)
+        {
+            throw ProgramTarget.NoApplication("--all");
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Error, $"can't write '{path}'") { Facts = [failed.Message.TrimEnd('.')] }
+            );
+        }
+    }
+}

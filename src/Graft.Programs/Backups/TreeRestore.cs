@@ -1,0 +1,241 @@
+using Graft.DatabasePages;
+using Graft.Supervisor;
+
+namespace Graft.Programs;
+
+/// <summary>Writes a backup to the log during a maintenance run. Sends only what differs from the replica.</summary>
+/// <param name="run">The maintenance run.</param>
+/// <param name="machine">This node's replica, which only this object changes during the run.</param>
+/// <param name="cancellationToken">Canceled when this node loses leadership or stops.</param>
+internal sealed class TreeRestore(PageRun run, PageStateMachine machine, CancellationToken cancellationToken)
+{
+    private const SystemCall GetUser = (SystemCall)107;
+    private const SystemCall GetGroup = (SystemCall)108;
+
+    private readonly byte[] _buffer = new byte[TreeItem.BufferBytes];
+    private readonly byte[] _other = new byte[TreeItem.BufferBytes];
+    private readonly Dictionary<TreePath, EntryAttributes> _directories = [];
+    private TreeBatch? _batch;
+
+    /// <summary>Whether the replicated data may have changed.</summary>
+    internal bool MayHaveChanged { get; private set; }
+
+    private ITreeReader Tree => machine.Tree;
+
+    /// <summary>Replaces one database in a single transaction.</summary>
+    /// <exception cref="IOException">The cluster rejected the transaction, or its outcome is unknown.</exception>
+    internal async Task ReplaceDatabaseAsync(TreeItem item)
+    {
+        var layout = DatabaseLayout.Of(item);
+        int size = layout.PageSize;
+        PageCommit commit = run.Begin(item.Path.ToString(), number: 1, size, layout.PageCount);
+        using ITreeContent? old = Tree.Open(item.Path);
+        long comparable = old is { Pages: { } pages } && pages.PageSize == size ? old.Entry.Size : 0;
+        long length = (long)layout.PageCount * size;
+        uint[] numbers = new uint[_buffer.Length / size];
+        for (long offset = 0; offset < length; offset += _buffer.Length)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            int bytes = item.Read(offset, _buffer.AsMemory(0, (int)Math.Min(_buffer.Length, length - offset))).Length;
+            int known = offset < comparable ? old!.Read(offset, _other) : 0;
+            int count = 0;
+            if (offset == 0)
+            {
+                layout.WriteTo(_buffer);
+            }
+
+            for (int at = 0; at < bytes; at += size)
+            {
+                Span<byte> page = _buffer.AsSpan(at, size);
+                if (offset + at == 0 || at >= known || !page.SequenceEqual(_other.AsSpan(at, size)))
+                {
+                    page.CopyTo(_buffer.AsSpan(count * size));
+                    numbers[count++] = (uint)((offset + at) / size) + 1;
+                }
+            }
+
+            bool isLast = offset + bytes == length;
+            if (count > 0 || isLast)
+            {
+                PageOutcome outcome = await commit.SendAsync(
+                    numbers.AsMemory(0, count),
+                    _buffer.AsMemory(0, count * size),
+                    isLast
+                );
+                MayHaveChanged |= isLast && outcome != PageOutcome.Refused;
+                ThrowIfFailed(outcome, commit.Reason);
+            }
+        }
+    }
+
+    /// <summary>Replaces the roots that a backup contains, and leaves all other roots unchanged.</summary>
+    /// <remarks>The application can't start from the first change until the last.</remarks>
+    /// <param name="items">The backup's items.</param>
+    /// <param name="kinds">The kind of each of those items.</param>
+    /// <exception cref="IOException">The cluster rejected a change, or its outcome is unknown.</exception>
+    internal async Task ReplaceRootsAsync(
+        IEnumerable<TreeItem> items,
+        IReadOnlyDictionary<TreePath, TreeEntryKind> kinds
+    )
+    {
+        await AddAsync(static batch => batch.TryAddRestoring(true));
+        await FlushAsync();
+
+        // Deleting first keeps the tree within its limits.
+        var pending = new Stack<TreePath>(kinds.Keys.Where(static path => path.IsRoot));
+        while (pending.TryPop(out TreePath path))
+        {
+            if (Tree.TryFind(path, out TreeEntry entry) && entry.Kind != kinds.GetValueOrDefault(path))
+            {
+                TreePath deleted = path;
+                await AddAsync(batch => batch.TryAddDelete(deleted));
+                continue;
+            }
+
+            foreach ((byte[] name, _) in Tree.List(path))
+            {
+                pending.Push(path.Child(name));
+            }
+        }
+
+        await FlushAsync();
+        foreach (TreeItem item in items)
+        {
+            await ReplaceAsync(item);
+        }
+
+        await AddAsync(static batch => batch.TryAddRestoring(false));
+        await FlushAsync();
+    }
+
+    private static void ThrowIfFailed(PageOutcome outcome, string reason)
+    {
+        if (outcome != PageOutcome.Done)
+        {
+            throw new IOException(reason.Length > 0 ? reason : "This node is no longer the leader.");
+        }
+    }
+
+    private async Task ReplaceAsync(TreeItem item)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        TreePath path = item.Path;
+        TreeEntry? old = Tree.TryFind(path, out TreeEntry found) ? found : null;
+        EntryAttributes attributes = WithOwner(item, old);
+        if (item.Kind == TreeEntryKind.Directory)
+        {
+            _directories[path] = attributes;
+            if (old is not { IsIncomplete: false } || found.Attributes != attributes)
+            {
+                await AddAsync(batch => batch.TryAddDirectory(path, attributes));
+            }
+
+            return;
+        }
+
+        if (item.Kind == TreeEntryKind.Database)
+        {
+            await FlushAsync();
+            await ReplaceDatabaseAsync(item);
+        }
+        else if (old is null || !HasSameContents(item))
+        {
+            await (
+                item.Kind == TreeEntryKind.Link ? WriteLinkAsync(item, attributes) : WriteFileAsync(item, attributes)
+            );
+            return;
+        }
+
+        if (attributes != default && attributes != old?.Attributes)
+        {
+            await AddAsync(batch => batch.TryAddAttributes(path, attributes));
+        }
+    }
+
+    private EntryAttributes WithOwner(TreeItem item, TreeEntry? old)
+    {
+        if (item.Attributes.User != TreeItem.InheritedOwner)
+        {
+            return item.Attributes;
+        }
+
+        (uint user, uint group) =
+            old?.Attributes is { } own && own != default ? (own.User, own.Group)
+            : _directories.TryGetValue(item.Path.Parent, out EntryAttributes parent) ? (parent.User, parent.Group)
+            : ((uint)Linux.Call(GetUser), (uint)Linux.Call(GetGroup));
+        return item.Attributes with { User = user, Group = group };
+    }
+
+    private bool HasSameContents(TreeItem item)
+    {
+        using ITreeContent? old = Tree.Open(item.Path);
+        if (old?.Entry.Size != item.Size)
+        {
+            return false;
+        }
+
+        long offset = 0;
+        foreach (Memory<byte> chunk in item.Chunks(_buffer))
+        {
+            if (!chunk.Span.SequenceEqual(_other.AsSpan(0, old.Read(offset, _other))))
+            {
+                return false;
+            }
+
+            offset += chunk.Length;
+        }
+
+        return true;
+    }
+
+    private Task WriteLinkAsync(TreeItem item, EntryAttributes attributes)
+    {
+        Memory<byte> target = item.Read(0, _buffer);
+        return AddAsync(batch => batch.TryAddLink(item.Path, attributes, target.Span));
+    }
+
+    private async Task WriteFileAsync(TreeItem item, EntryAttributes attributes)
+    {
+        ulong upload = item.Size == 0 ? 0 : run.NextUpload();
+        for (long offset = 0; offset < item.Size; )
+        {
+            if (_batch?.WriteBytesAvailable == 0)
+            {
+                await FlushAsync();
+            }
+
+            int available = Math.Min(_buffer.Length, (_batch ??= run.NewBatch()).WriteBytesAvailable);
+            Memory<byte> chunk = item.Read(offset, _buffer.AsMemory(0, available));
+            uint block = (uint)(offset / TreeBatch.BlockBytes);
+            await AddAsync(batch => batch.TryAddWrite(upload, block, chunk.Span));
+            offset += chunk.Length;
+        }
+
+        uint blocks = (uint)((item.Size + TreeBatch.BlockBytes - 1) / TreeBatch.BlockBytes);
+        await AddAsync(batch => batch.TryAddPublish(item.Path, attributes, item.Size, upload, blocks));
+    }
+
+    private async Task AddAsync(Func<TreeBatch, bool> tryAdd)
+    {
+        if (!tryAdd(_batch ??= run.NewBatch()))
+        {
+            await FlushAsync();
+            if (!tryAdd(_batch = run.NewBatch()))
+            {
+                throw new IOException("An entry of the backup is larger than a log entry.");
+            }
+        }
+    }
+
+    private async Task FlushAsync()
+    {
+        if (_batch is { Count: > 0 } batch)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            _batch = null;
+            BatchOutcome sent = await run.SendAsync(batch);
+            MayHaveChanged |= sent.Outcome != PageOutcome.Refused || sent.Position > 0;
+            ThrowIfFailed(sent.Outcome, sent.Reason);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using Graft.Consensus;
+
+namespace Graft.Server;
+
+/// <summary>The group that a node archives: the SQL database, or the data of a <c>graft run</c> application.</summary>
+/// <param name="Id">The group's ID.</param>
+/// <param name="Find">Returns the group, or null while it doesn't exist on this node.</param>
+internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
+{
+    /// <summary>Whether a command switches to another SQLite library, so the archive needs a base snapshot.</summary>
+    internal Func<ReadOnlyMemory<byte>, bool> ChangesLibrary { get; init; } = static _ => false;
+
+    /// <summary>Returns the known structural damage of the database, which the archive then has too.</summary>
+    internal Func<string?> FindDamage { get; init; } = static () => null;
+
+    /// <summary>Whether the newest applied state is no valid restore point.</summary>
+    internal Func<bool> IsIncomplete { get; init; } = static () => false;
+
+    /// <summary>Whether the node has SQL tables outside the group, which the archive therefore lacks.</summary>
+    internal Func<CancellationToken, ValueTask<bool>> HasOtherTables { get; init; } = static _ => new(false);
+}

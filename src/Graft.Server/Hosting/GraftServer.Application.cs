@@ -1,0 +1,22 @@
+namespace Graft.Server;
+
+/// <summary>
+/// <content>The differences between a node of <c>graft run</c> and one of <c>graft start</c>.</content>
+/// </summary>
+public sealed partial class GraftServer
+{
+    // Under graft run, the node's own database has only accounts and settings, which a restore keeps anyway.
+    private ArchivedData ArchivedDataOf(ServerDependencies seams) =>
+        seams.Parts.Application is { } application
+            ? new ArchivedData(application.GroupId, () => application.Group)
+            {
+                IsIncomplete = () => application.IsIncomplete,
+                HasOtherTables = cancellation =>
+                    seams.Router?.HasOwnTablesAsync(ReadConsistency.Local, default, cancellation) ?? new(false),
+            }
+            : new ArchivedData(GraftNode.DefaultGroup, () => _node?.Group())
+            {
+                ChangesLibrary = seams.ChangesLibrary,
+                FindDamage = seams.FindDamage,
+            };
+}

@@ -1,0 +1,88 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Copies and checks a database file that belongs to another program. Unlike <see cref="DatabaseFile"/>, this changes
+/// nothing in the copy, and accepts schemas that need another SQLite version or the program's own extensions.
+/// </summary>
+internal static class ExternalFile
+{
+    /// <summary>The suffixes of the files in which SQLite keeps transactions that aren't in the main file.</summary>
+    internal static readonly string[] JournalSuffixes = ["-wal", "-journal"];
+
+    /// <summary>Whether the main file alone may not be a committed state.</summary>
+    internal static bool HasJournal(string path) =>
+        Array.Exists(JournalSuffixes, suffix => new FileInfo(path + suffix) is { Exists: true, Length: > 0 });
+
+    /// <summary>
+    /// Copies the last committed state, with the same page size, journal mode and <c>auto_vacuum</c>.
+    /// </summary>
+    /// <remarks>As on any first access, SQLite recovers the source from a journal that a crash has left.</remarks>
+    /// <param name="path">The database, which a program may be using.</param>
+    /// <param name="copy">The file to create.</param>
+    /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
+    /// <exception cref="DatabaseFileException">The database could not be read, or the copy not written.</exception>
+    internal static void Copy(string path, string copy, string? library)
+    {
+        try
+        {
+            using SqliteConnection source = Open(path, library, OpenFlags.ReadWrite);
+
+            // The pragma starts the read transaction without parsing the schema.
+            source.Execute("PRAGMA busy_timeout=5000; BEGIN; PRAGMA schema_version");
+            using SqliteConnection target = Open(copy, library, OpenFlags.ReadWrite | OpenFlags.Create);
+            DatabaseCopy.Copy(source, target, CancellationToken.None);
+        }
+        catch (SqliteException failed)
+            when (ResultCode.Primary(failed.Code) is ResultCode.CannotOpen or ResultCode.ReadOnly && !HasJournal(path))
+        {
+            // SQLite can't open a WAL database in a read-only directory. Without a WAL, the file is complete.
+            using FileStream source = File.OpenRead(path);
+            using FileStream target = File.Create(copy);
+            source.CopyTo(target);
+        }
+        catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
+        {
+            throw new DatabaseFileException(failed.Message, failed);
+        }
+    }
+
+    /// <summary>Checks the structure of a private copy.</summary>
+    /// <param name="path">The database, which no program is using.</param>
+    /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
+    /// <param name="whyUnchecked">The reason why this SQLite can't check the file, or null if it was checked.</param>
+    /// <returns>The first corruption found, or null if there is none.</returns>
+    /// <exception cref="DatabaseFileException">The file could not be read.</exception>
+    internal static string? FindFault(string path, string? library, out string? whyUnchecked)
+    {
+        whyUnchecked = null;
+        try
+        {
+            using SqliteConnection connection = Open(path, library, OpenFlags.ReadWrite);
+            connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
+
+            // A full check compares indexes with their tables, which needs the program's collations and functions.
+            return IntegrityCheck.Verdict(connection, "quick_check");
+        }
+        catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed))
+        {
+            return failed.Message;
+        }
+        catch (SqliteException failed) when (!ErrorClass.IsNodeLocal(failed.Code))
+        {
+            whyUnchecked = failed.Message;
+            return null;
+        }
+        catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
+        {
+            throw new DatabaseFileException(failed.Message, failed);
+        }
+    }
+
+    private static SqliteConnection Open(string path, string? library, OpenFlags flags) =>
+        SqliteConnection.Open(
+            SqliteLibrary.Load(library),
+            Path.GetFullPath(path),
+            flags | OpenFlags.NoMutex,
+            vfs: null
+        );
+}

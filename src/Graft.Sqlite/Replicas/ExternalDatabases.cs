@@ -1,0 +1,110 @@
+using System.Collections.Concurrent;
+using Graft.Pages;
+
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Runs queries on databases that another program writes, with this node's SQLite library, accounts and limits.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// Each query opens a new connection. The program may replace a file by an unrelated one with the same schema cookie,
+/// and a reused connection would then read that file with the wrong schema.
+/// </remarks>
+/// <param name="services">The state machine's services.</param>
+/// <param name="timeZone">Returns the cluster's time zone, or null if there is none.</param>
+/// <param name="pin">Pins the newest state of a database. Returns null if the database doesn't exist.</param>
+internal sealed class ExternalDatabases(
+    ReplicaServices services,
+    Func<SqlTimeZone?> timeZone,
+    Func<string, IPinnedDatabase?> pin
+)
+{
+    // A program that rotates its files uses ever new names.
+    private const int NamesMax = 1024;
+    private const int JournalMemoryBytes = 1 << 20;
+
+    private readonly ConcurrentDictionary<string, QueryService> _queries = new(StringComparer.Ordinal);
+
+    /// <summary>Returns the query service of a database.</summary>
+    internal QueryService this[string name]
+    {
+        get
+        {
+            if (!_queries.ContainsKey(name) && _queries.Count >= NamesMax)
+            {
+                _queries.Clear();
+            }
+
+            return _queries.GetOrAdd(name, CreateService);
+        }
+    }
+
+    private QueryService CreateService(string name) =>
+        services.Queries.With(
+            new ReaderPool(
+                () => Open(name),
+                services.Options.ReadersMax,
+                services.Time,
+                watches: !services.Options.Inline
+            )
+            {
+                ReusesReaders = false,
+            }
+        );
+
+    private Reader Open(string name)
+    {
+        var view = new PinnedView(Pin(name));
+        try
+        {
+            Engine engine = services.EngineConfig.Current;
+
+            // The connections keep both factories alive.
+            using ConnectionFactory files = services.OpenFiles(engine);
+            var scratch = new PageScratch(files, new TemporaryBudget(long.MaxValue, space: null));
+            using ConnectionFactory factory = files.Over(
+                new PageVfs(files, view, () => new RollbackJournal(scratch, JournalMemoryBytes))
+            );
+            SqliteConnection connection = factory.OpenReader(PageVfs.Path);
+            if (engine.Rules.HasLocalTime && timeZone() is { } zone)
+            {
+                connection.TimeZone = zone;
+            }
+
+            return new Reader(
+                connection,
+                factory.OpenFunctions(entryClock: false),
+                engine.Rules,
+                services.Time,
+                services.Options.Inline,
+                view
+            )
+            {
+                Times = files.Times,
+            };
+        }
+        catch (SqliteException exception)
+        {
+            view.Dispose();
+            view.ThrowIfFailed();
+            throw new SqliteException(
+                exception.Code,
+                $"SQLite {services.EngineConfig.Current.Library.Version} can't read {name}: {exception.Message}",
+                exception
+            );
+        }
+    }
+
+    private IPinnedDatabase Pin(string name)
+    {
+        try
+        {
+            return pin(name) ?? throw new SqliteException(ResultCode.CannotOpen, $"the database {name} was deleted");
+        }
+        catch (Exception exception) when (exception is PageStoreException or ObjectDisposedException)
+        {
+            throw StoredFile.Unreadable(exception);
+        }
+    }
+}

@@ -1,0 +1,244 @@
+using System.Diagnostics;
+using System.Text;
+using Graft.DatabasePages;
+using Graft.Programs;
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Backups and restores of an application under <c>graft run</c>.</summary>
+public sealed class ApplicationRestoreTests
+{
+    private const string Shop = "CREATE TABLE t(n); INSERT INTO t VALUES (1), (2);";
+
+    // Lists every entry with its kind, mode, time and link target, and the files with their checksums.
+    private const string Listing =
+        "find . -mindepth 1 ! -name '*.db' -printf '%p %y %m %T@ %l\\n' | LC_ALL=C sort | cat -v; "
+        + "find . -type f ! -name '*.db' -exec cksum {} + | LC_ALL=C sort | cat -v";
+
+    public ApplicationRestoreTests() => Prerequisite.RequireLinuxX64();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_backup_of_everything_equals_the_restored_directory()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "data");
+        node.WriteDatabase("in/shop.db", Shop);
+        await ShellAsync(
+            node.PathOf("in"),
+            """
+            mkdir -p data/empty data/a/b; head -c 2500000 /dev/urandom > data/a/b/large; : > data/zero
+            printf x > "data/$(printf 'caf\351')"; ln -s ../shop.db data/link; ln -s /missing data/dangling
+            chmod 750 data/a; chmod 400 data/zero; touch -d 1960-01-01T00:00:00.5 data/zero
+            """
+        );
+
+        await node.RestoreAsync(node.PathOf("in"));
+        TestTerminal backup = await node.RunAsync("backup", "--all", node.PathOf("out"));
+
+        Assert.Contains("1 database, 5 files", backup.Out, StringComparison.Ordinal);
+        Assert.Equal(await ShellAsync(node.PathOf("in"), Listing), await ShellAsync(node.PathOf("out"), Listing));
+        Assert.Equal("1 2", await node.QueryAsync("SELECT n FROM t"));
+        Assert.Equal(2, LocalDatabase.Check(node.PathOf("out/shop.db"), library: null).Rows);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_restore_sends_only_differences_and_deletes_what_the_backup_lacks()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("data", "keys");
+        string[] names = ["data/same", "data/changed", "data/gone/file", "data/kind", "keys/key"];
+        Array.ForEach(names, name => node.WriteFile($"in/{name}", "old"));
+        await node.RestoreAsync(node.PathOf("in"));
+        node.Tree.TryFind(TreePath.Of("data/same"), out TreeEntry before);
+        node.WriteFile("new/same", "old");
+        node.WriteFile("new/changed", "new");
+        node.WriteFile("new/kind/file", "new");
+        node.WriteFile("new/excluded.log", "new");
+
+        TestTerminal restore = await node.RunAsync([
+            "restore",
+            node.PathOf("new"),
+            "--files",
+            "data",
+            "--yes",
+            "--safety-copy",
+            node.PathOf("saved"),
+        ]);
+
+        Assert.Equal("data/changed=new data/kind/file=new data/same=old keys/key=old", Files(node));
+        Assert.True(
+            node.Tree.TryFind(TreePath.Of("data/same"), out TreeEntry after) && after.Version == before.Version
+        );
+        await node.RestoreAsync(restore.Out.Split("to undo: graft restore ")[1].Trim().Split(' '));
+        Assert.Equal("data/changed=old data/gone/file=old data/kind=old data/same=old keys/key=old", Files(node));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_database_is_restored_with_the_commits_in_its_wal()
+    {
+        Prerequisite.RequireProgram("python3");
+        await using ApplicationServer node = await ApplicationServer.StartAsync("data", "data/shop.db");
+        node.WriteDatabase("in/data/shop.db", $"{Shop} PRAGMA journal_mode=WAL;");
+        await ShellAsync(
+            node.PathOf("in/data"),
+            "python3 -c \"import os, sqlite3; c = sqlite3.connect('shop.db'); c.execute('INSERT INTO t VALUES (3)'); "
+                + "c.commit(); os._exit(0)\""
+        );
+
+        await node.RestoreAsync(node.PathOf("in"));
+        await node.RunAsync("backup", node.PathOf("copy.db"));
+
+        Assert.Equal("1 2 3", await node.QueryAsync("SELECT n FROM t"));
+        Assert.Equal("", Files(node));
+        Assert.Equal(2, (await File.ReadAllBytesAsync(node.PathOf("copy.db"), Token))[18]);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_invalid_backup_does_not_stop_the_application()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "data");
+        byte[] whole = await File.ReadAllBytesAsync(node.WriteDatabase("shop.db", Shop), Token);
+        await File.WriteAllBytesAsync(node.PathOf("short.db"), whole[..4096], Token);
+        await File.WriteAllBytesAsync(node.PathOf("bad.db"), [.. whole[..4096], .. new byte[4096]], Token);
+        node.WriteFile("other/uploads/file", "");
+        node.WriteFile("kind/data", "");
+        Directory.CreateDirectory(node.PathOf("empty"));
+        (FailureCode, string[])[] cases =
+        [
+            (FailureCode.Refused, ["short.db"]),
+            (FailureCode.Refused, ["bad.db"]),
+            (FailureCode.Refused, ["other"]),
+            (FailureCode.Error, ["kind"]),
+            (FailureCode.Usage, ["missing.db"]),
+            (FailureCode.Usage, ["empty", "--files", "data"]),
+            (FailureCode.Usage, ["shop.db", "--files", "data"]),
+            (FailureCode.Refused, ["shop.db", "--database", "cart.db"]),
+            (FailureCode.Error, ["shop.db", "--database", "data/cart.db"]),
+        ];
+
+        foreach ((FailureCode code, string[] typed) in cases)
+        {
+            await node.RunAsync(code, ["restore", node.PathOf(typed[0]), .. typed[1..], "--yes", "--no-safety-copy"]);
+        }
+
+        await node.RunAsync(FailureCode.Refused, "restore", node.PathOf("shop.db"));
+        await node.RunAsync("restore", node.PathOf("shop.db"), "--dry-run");
+        Assert.StartsWith("400", await node.SendAsync("/api/v1/program/restore", "GRAFTFS1"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "400",
+            await node.SendAsync("/api/v1/program/restore?database=shop.db", "x"),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(0, node.Stops);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_interrupted_restore_is_no_restore_point_until_it_is_repeated()
+    {
+        DirectoryInfo archive = Directory.CreateTempSubdirectory("graft-archive-");
+        try
+        {
+            await using ApplicationServer node = await ApplicationServer.StartAsync(
+                options => options.Archive = archive.FullName,
+                "shop.db",
+                "data"
+            );
+            node.WriteDatabase("in/shop.db", Shop);
+            node.WriteFile("in/data/file", "new");
+            node.InterruptsAfter = 3;
+
+            await node.RunAsync(FailureCode.UnknownOutcome, "restore", node.PathOf("in"), "--yes");
+            await node.RunAsync(FailureCode.Error, "backup", "--all", node.PathOf("out"));
+            await node.RunAsync("archive", "snapshot");
+            TestTerminal refused = await RestoreAsync(FailureCode.Refused);
+            Assert.Contains("a restore had not finished", refused.Talk, StringComparison.Ordinal);
+            Assert.Contains(
+                "\"restorable\":null",
+                await node.SendAsync("/api/v1/archive?brief"),
+                StringComparison.Ordinal
+            );
+            Assert.False(Path.Exists(node.PathOf("out")));
+
+            await node.RunAsync("restore", node.PathOf("in"), "--yes");
+            await node.RunAsync("archive", "snapshot");
+            await RestoreAsync(0);
+            Assert.Equal("new", await File.ReadAllTextAsync(node.PathOf("out/data/file"), Token));
+
+            Task<TestTerminal> RestoreAsync(FailureCode code) =>
+                node.RunAsync(code, "restore", archive.FullName, "--to", node.PathOf("out"));
+        }
+        finally
+        {
+            archive.Delete(recursive: true);
+        }
+    }
+
+    [Theory]
+    [InlineData("data/", "data/link@", "data/link/file")]
+    [InlineData("data/", "data/../file")]
+    [InlineData("/etc/file")]
+    [InlineData("data/file")]
+    [InlineData("data/", "data/file@", "data/file")]
+    public async Task A_bundle_cannot_lead_outside_its_directory(params string[] paths)
+    {
+        using var bundle = new MemoryStream();
+        await TreeBundle.WriteAsync(paths.Select(ItemOf), bundle, Token);
+
+        TreeBundle.Verify(bundle);
+
+        Assert.Throws<InvalidDataException>(() => TreeBundle.Read(bundle).Count());
+    }
+
+    [Fact]
+    public async Task A_truncated_or_changed_bundle_is_rejected()
+    {
+        using var bundle = new MemoryStream();
+        await TreeBundle.WriteAsync([ItemOf("data/"), ItemOf("data/file")], bundle, Token);
+        byte[] whole = bundle.ToArray();
+
+        for (int at = 0; at < whole.Length; at++)
+        {
+            byte[] changed = [.. whole[..at], (byte)(whole[at] ^ 0xFF), .. whole[(at + 1)..]];
+            Assert.Throws<InvalidDataException>(() => TreeBundle.Verify(new MemoryStream(changed)));
+            Assert.Throws<InvalidDataException>(() => TreeBundle.Verify(new MemoryStream(whole[..at])));
+        }
+    }
+
+    // As in the output of ls -F, a directory ends with a slash and a link with an at sign.
+    private static TreeItem ItemOf(string path) =>
+        new(
+            TreePath.Of(path.TrimEnd('/', '@')),
+            path[^1] == '/' ? TreeEntryKind.Directory
+                : path[^1] == '@' ? TreeEntryKind.Link
+                : TreeEntryKind.File,
+            default,
+            path[^1] == '/' ? 0 : 1,
+            static (_, destination) => Encoding.UTF8.GetBytes("/", destination)
+        );
+
+    private static string Files(ApplicationServer node) =>
+        string.Join(
+            ' ',
+            TreeItem
+                .List(node.Tree, default)
+                .Where(static item => item.Kind == TreeEntryKind.File)
+                .Select(static item => $"{item.Path}={Encoding.UTF8.GetString(item.Read(0, new byte[100]).Span)}")
+        );
+
+    private static async Task<string> ShellAsync(string directory, string script)
+    {
+        using Process shell = Process.Start(
+            new ProcessStartInfo("sh", ["-ec", script]) { WorkingDirectory = directory, RedirectStandardOutput = true }
+        )!;
+        string output = await shell.StandardOutput.ReadToEndAsync(Token);
+        await shell.WaitForExitAsync(Token);
+        Assert.Equal(0, shell.ExitCode);
+        return output;
+    }
+}
