@@ -47,7 +47,8 @@ internal static class HealthFormatter
                 : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
-            + (ProgramText.Lines(view, vitals) is { Length: > 0 } program ? program : ArchiveText.Line(vitals.Archive))
+            + ArchiveText.Line(vitals.Archive)
+            + ProgramText.Lines(view, vitals)
             + OfProgramFiles(view, vitals)
             + OfTransactions(view, vitals)
             + OfChanges(leader)
