@@ -47,7 +47,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );
-        _files.Locate = name => ProgramRoot.FindLocalPath(options.Roots, name);
+        _files.Locate = name => _directories?.LocateDatabase(name);
         _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
     }
 

@@ -16,7 +16,9 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
     /// <summary>Records an open that writes to or creates a regular file.</summary>
     internal void OnOpen(int thread, CallerPath path, in OpenArguments open)
     {
-        SendHint((open.Flags & Linux.Append) != 0 ? HintKind.OpenedToAppend : HintKind.Opened, thread, path);
+        // An application that can also read the file may truncate and rewrite it, as fopen's mode a+ is used.
+        bool onlyAppends = (open.Flags & (Linux.Append | Linux.Truncate | Linux.ReadWrite)) == Linux.Append;
+        SendHint(onlyAppends ? HintKind.OpenedToAppend : HintKind.Opened, thread, path);
 
         // The application has inherited /dev/stdout, or has opened such a file before.
         if (!path.IsDescriptor)

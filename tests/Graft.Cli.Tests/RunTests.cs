@@ -50,6 +50,20 @@ public sealed class RunTests
     }
 
     [Fact]
+    public void A_database_must_not_be_named_through_a_replicated_link()
+    {
+        string site = Directory.CreateTempSubdirectory("graft-site-").FullName;
+        File.CreateSymbolicLink(Path.Join(site, "db"), "../elsewhere");
+
+        Exception? refusal = Record.Exception(() =>
+            Read("127.0.0.1:1", "--files", site, "--database", Path.Join(site, "db/app.db"), "--", "x")
+        );
+        Directory.Delete(site, recursive: true);
+
+        Assert.Contains("Specify the link's target instead", refusal?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_address_before_the_separator_is_the_listen_address()
     {
         NodeStart start = Read("198.51.100.2:4001", "-c", Cluster, "--database", "shop.db", "--", "serve");

@@ -66,6 +66,11 @@ internal static class RunPaths
             );
         }
 
+        if (roots.Length > 0)
+        {
+            Array.ForEach(paths, path => Resolve(path, "--database", part => RefuseReplicatedLink(path, part, roots)));
+        }
+
         var patterns = ExcludePatterns.Parse(excludes);
         ProgramDatabase[] databases =
         [
@@ -91,6 +96,18 @@ internal static class RunPaths
             : throw Failure.Usage(
                 $"--database: file names must be unique, but more than one file is named '{duplicate}'"
             );
+    }
+
+    // A machine that hasn't received the link yet would give the database another name.
+    private static void RefuseReplicatedLink(string database, string part, ProgramRoot[] roots)
+    {
+        if (Array.Exists(roots, root => root.Contains(part)) && new FileInfo(part).LinkTarget is not null)
+        {
+            throw Failure.Usage(
+                $"--database: {database} leads through the symbolic link {part}, which is in a --files directory. "
+                    + $"Specify the link's target instead: {PhysicalPath.Resolve(database)}"
+            );
+        }
     }
 
     private static ProgramRoot ReadRoot(string path)
@@ -140,11 +157,11 @@ internal static class RunPaths
     }
 
     /// <summary>Returns the absolute form of an option's path, with symbolic links resolved.</summary>
-    internal static string Resolve(string path, string option)
+    internal static string Resolve(string path, string option, Action<string>? visit = null)
     {
         try
         {
-            return PhysicalPath.Resolve(path);
+            return PhysicalPath.Resolve(path, visit);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -42,7 +42,7 @@ internal sealed partial class ChangeTracker
                     {
                         // A hint can arrive late, after only the tail of the file was sent.
                         DirtyPath entry = Require(path);
-                        entry.ModifiedAt = wasAppendOnly ? _sequence : entry.ModifiedAt;
+                        entry.ModifiedAt = wasAppendOnly && hint == FileHint.Opened ? _sequence : entry.ModifiedAt;
                     }
 
                     break;
@@ -74,7 +74,12 @@ internal sealed partial class ChangeTracker
         for (int i = 0; i < _events.Count; i++)
         {
             FileEvent change = _events[i];
-            if (change.Kind == FileEventKind.Overflow || _moves.Count > MovesMax || _dirty.Count > DirtyPathsMax)
+            IsUnmounted |= change.Kind == FileEventKind.Unmounted;
+            if (
+                change.Kind is FileEventKind.Overflow or FileEventKind.Unmounted
+                || _moves.Count > MovesMax
+                || _dirty.Count > DirtyPathsMax
+            )
             {
                 Reset();
             }
@@ -111,7 +116,7 @@ internal sealed partial class ChangeTracker
         {
             case FileEventKind.Created when !change.IsDirectory:
                 Mark(path).ModifiedAt = _sequence;
-                _writers.MarkCreated(path);
+                _writers.MarkUncompared(path);
                 Require(path.Parent);
                 break;
             case FileEventKind.Created:

@@ -14,6 +14,7 @@ internal sealed partial class ChangeTracker : IDisposable
     // Deletions by outside processes wait for this pause, so that an rm -rf of a root is recognized before it spreads.
     private static readonly TimeSpan DeletionPause = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DeletionDelayMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ExpiryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly SyncContext _context;
@@ -31,6 +32,7 @@ internal sealed partial class ChangeTracker : IDisposable
 
     // The timestamp of the first change since the last cut.
     private long? _changedSince;
+    private long _lastExpiry;
     private bool _hasDeferred;
     private long _settledNs;
 
@@ -39,7 +41,7 @@ internal sealed partial class ChangeTracker : IDisposable
         _context = context;
         _watches = new DirectoryWatches(context.Local.CreateWatcher());
         _writers = new OpenWriters(context.Local);
-        _databases = [.. context.Tree.ListDatabases()];
+        _databases = [.. context.Tree.ListDatabases().Where(database => !context.IsExcluded(database, false))];
         _isDatabase = _databases.Contains;
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
@@ -56,6 +58,22 @@ internal sealed partial class ChangeTracker : IDisposable
             lock (_gate)
             {
                 return _watches.HasUnwatched;
+            }
+        }
+    }
+
+    /// <summary>Whether a file system inside a root was unmounted, so that its files only seem to be deleted.</summary>
+    internal bool IsUnmounted { get; private set; }
+
+    /// <summary>Whether deletions by outside processes are being delayed.</summary>
+    internal bool HasDeferredDeletions
+    {
+        get
+        {
+            lock (_gate)
+            {
+                Drain();
+                return _hasDeferred && _dirty.Values.Any(static entry => entry.DeferredSince is not null);
             }
         }
     }
@@ -96,8 +114,13 @@ internal sealed partial class ChangeTracker : IDisposable
         lock (_gate)
         {
             Drain();
-            ExpireRemovals();
-            ReleaseDeferred(isForced: false);
+            if (_context.Time.GetElapsedTime(_lastExpiry) >= ExpiryInterval)
+            {
+                _lastExpiry = _context.Time.GetTimestamp();
+                ExpireRemovals();
+                ReleaseDeferred(isForced: false);
+            }
+
             if (_dirty.Count == 0 && !_watches.HasUnwatched)
             {
                 _settledNs = Math.Max(_settledNs, _context.NowNs - SyncContext.TimestampErrorNs);
@@ -120,13 +143,16 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Includes the deletions by outside processes in the next round.</summary>
-    internal void ReleaseDeletions()
+    /// <summary>
+    /// Includes the outside deletions in the next round, and the files of which only tails were sent.
+    /// </summary>
+    internal void BeginFlush()
     {
         lock (_gate)
         {
             Drain();
             ReleaseDeferred(isForced: true);
+            Array.ForEach(_writers.ListAppendOnly(), MarkForComparison);
         }
     }
 
@@ -214,12 +240,22 @@ internal sealed partial class ChangeTracker : IDisposable
             }
 
             DirtyPath entry = Require(path);
-            entry.ModifiedAt = _sequence;
+            entry.ModifiedAt = entry.FoundAt = _sequence;
             _writers.MarkReplaced(path);
             if (isDirectory)
             {
                 RequestScan(entry);
             }
+        }
+    }
+
+    /// <summary>Makes the next round compare all of a file.</summary>
+    internal void MarkForComparison(TreePath path)
+    {
+        lock (_gate)
+        {
+            Require(path).ModifiedAt = _sequence;
+            _writers.MarkUncompared(path);
         }
     }
 
@@ -256,6 +292,14 @@ internal sealed partial class ChangeTracker : IDisposable
             return _databases.Contains(path)
                 || DatabaseCompanions.IsCompanion(path, _isDatabase)
                 || _context.IsExcluded(path, isDirectory);
+        }
+    }
+
+    internal TreePath[] ListDatabases()
+    {
+        lock (_gate)
+        {
+            return [.. _databases.Where(database => _context.Roots.Contains(database.Root))];
         }
     }
 
@@ -350,6 +394,7 @@ internal sealed partial class ChangeTracker : IDisposable
         {
             DirtyPath entry = seen.Entry;
             return Check(seen, cut, TreeScope.Subtree) == ObservationCheck.Valid
+                && !IsUnmounted
                 && entry.ChangedAt <= cut.Sequence
                 && entry.DeferredSince is null
                 && (isCutSent || (FindDisplacement(seen.Path) == 0 && entry.DeletedAt == entry.ChangedAt));

@@ -97,7 +97,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
             && !tracker.IsDirty(path)
         )
         {
-            tracker.MarkFound(path, isDirectory: false);
+            tracker.MarkForComparison(path);
         }
     }
 }

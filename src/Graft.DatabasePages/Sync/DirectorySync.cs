@@ -50,6 +50,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="ChangeTracker.HasUnwatched"/>
     internal bool HasUnwatched => _tracker.HasUnwatched;
 
+    /// <inheritdoc cref="ChangeTracker.HasDeferredDeletions"/>
+    internal bool HasDeferredDeletions => _tracker.HasDeferredDeletions;
+
     /// <inheritdoc cref="ChangeTracker.SettledNs"/>
     internal long SettledNs => _tracker.SettledNs;
 
@@ -148,7 +151,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <returns>Null on success, or the reason for the failure.</returns>
     internal Task<string?> FlushAsync(CancellationToken cancellation)
     {
-        _tracker.ReleaseDeletions();
+        _tracker.BeginFlush();
         return RunRoundAsync(includesOpen: true, cancellation);
     }
 
@@ -191,7 +194,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     internal static async Task ImportAsync(
         SyncContext context,
         PageRun run,
-        IEnumerable<(TreePath From, TreePath To)> moves,
+        IReadOnlyList<(TreePath From, TreePath To)> moves,
         CancellationToken cancellation
     )
     {
@@ -199,17 +202,29 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         try
         {
             await MarkRootsAsync(isIncomplete: true);
-            foreach ((TreePath from, TreePath to) in moves)
-            {
-                await sender.AddParentsAsync(to);
-                await sender.AddMoveAsync(from, to);
-                await sender.FlushAsync();
-            }
-
-            using var sync = new DirectorySync(context, run);
+            TreePath[] moved = [.. moves.SelectMany(static move => DatabaseCompanions.FilesOf(move.To))];
+            using var sync = new DirectorySync(
+                context with
+                {
+                    IsExcluded = (path, isDirectory) => moved.Contains(path) || context.IsExcluded(path, isDirectory),
+                },
+                run
+            );
             if (await sync.FlushAsync(cancellation) is { } failure)
             {
                 throw new IOException(failure);
+            }
+
+            // The databases move last, so that an import that is abandoned leaves them as they were.
+            foreach ((TreePath from, TreePath to) in moves)
+            {
+                await sender.AddParentsAsync(to);
+                foreach (TreePath file in DatabaseCompanions.FilesOf(to))
+                {
+                    await sender.AddDeleteAsync(file);
+                }
+
+                await sender.AddMoveAsync(from, to);
             }
 
             await MarkRootsAsync(isIncomplete: false);
@@ -230,6 +245,24 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             }
 
             await sender.FlushAsync();
+        }
+    }
+
+    /// <summary>
+    /// Returns whether an outside process has deleted a database, or something else has ended the replication.
+    /// </summary>
+    internal bool IsDamaged()
+    {
+        try
+        {
+            return CheckRoots() is not null
+                || Array.Exists(_tracker.ListDatabases(), database =>
+                    _context.Tree.TryFind(database, out _) && _context.Local.Stat(database).Kind == LocalKind.Missing
+                );
+        }
+        catch (IOException)
+        {
+            return true;
         }
     }
 
@@ -303,8 +336,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             TreePath root = _context.Roots[i];
             if (
-                _context.Local.IsReplaced(root)
-                && Stop($"{_context.Local.Describe(root)} was deleted or replaced while the application was running.")
+                (_context.Local.IsReplaced(root) || _tracker.IsUnmounted)
+                && Stop($"{_context.Local.Describe(root)} was deleted or replaced, or a part of it was unmounted.")
             )
             {
                 Replaced?.Invoke(root);

@@ -29,6 +29,9 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
 
     internal long MovedAt { get; set; }
 
+    /// <summary>When a file arrived at this path from an unknown place.</summary>
+    internal long FoundAt { get; set; }
+
     /// <summary>
     /// When the file at this path left for an unknown place. The tree's entry must remain until that place is sent.
     /// </summary>

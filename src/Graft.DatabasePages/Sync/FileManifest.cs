@@ -95,6 +95,17 @@ internal sealed class FileManifest : IDisposable
     /// <summary>Records that the mirror is about to write a file, so that a crash leaves nothing to preserve.</summary>
     internal void BeginWriting(TreePath path, in LocalStatus status) => Put(KeyOf(path, status), AnyStamp, 0);
 
+    /// <summary>
+    /// Withdraws <see cref="BeginWriting"/> before a file is deleted, because its inode number may be reused.
+    /// </summary>
+    internal void AbandonWriting(TreePath path, in LocalStatus status)
+    {
+        if (FindVersion(path, status) == 0)
+        {
+            Forget(path, status);
+        }
+    }
+
     /// <summary>Records that the tree is about to receive only a part of a file.</summary>
     internal void Forget(TreePath path, in LocalStatus status) => Put(KeyOf(path, status), NoStamp, 0);
 

@@ -31,9 +31,11 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         LocalStatus status = file.Stat();
         using ITreeContent? old = OpenReplica(path);
         var staged = new FileDelta(0, 0, status.Size, old?.Entry.Version ?? 0);
+        long from = 0;
         if (old is null || MayDiffer(seen, status, old.Entry))
         {
-            long from = seen.IsAppendOnly && IsPrefix(old, file, status) ? old!.Entry.Size / Block * Block : 0;
+            bool mayOnlyAppend = seen.IsAppendOnly && (status.Size > old?.Entry.Size || !seen.IsModified);
+            from = mayOnlyAppend && IsPrefix(old, file, status) ? old!.Entry.Size / Block * Block : 0;
             staged = await StageAsync(file, old, path, staged, (from, status.Size), cancellation);
         }
 
@@ -53,7 +55,9 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         }
 
         bool isFinal = move is null || ReferenceEquals(move, seen.Entry.LastMove);
-        sender.WhenApplied(() => Confirm(seen, move?.To ?? path, status with { Size = staged.Size }, isFinal));
+        sender.WhenApplied(() =>
+            Confirm(seen, move?.To ?? path, status with { Size = staged.Size }, isFinal, isCompared: from == 0)
+        );
     }
 
     /// <summary>Sends the next slice of a large file that is still being written.</summary>
@@ -201,9 +205,14 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         return true;
     }
 
-    private void Confirm(in Observation seen, TreePath path, in LocalStatus status, bool isFinal)
+    private void Confirm(in Observation seen, TreePath path, in LocalStatus status, bool isFinal, bool isCompared)
     {
-        if (context.Tree.TryFind(path, out TreeEntry entry) && entry.Kind == TreeEntryKind.File)
+        if (!isCompared)
+        {
+            // The periodic scan and the end of the run compare the rest of the file.
+            context.Manifest.Forget(path, status);
+        }
+        else if (context.Tree.TryFind(path, out TreeEntry entry) && entry.Kind == TreeEntryKind.File)
         {
             context.Manifest.Add(path, status, entry.Version);
         }

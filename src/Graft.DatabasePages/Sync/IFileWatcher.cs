@@ -38,6 +38,7 @@ internal enum FileEventKind : byte
     MovedFrom,
     MovedTo,
     WatchRemoved,
+    Unmounted,
 
     /// <summary>The queue was full, and events were lost.</summary>
     Overflow,

@@ -85,8 +85,10 @@ internal sealed class OpenWriters(ILocalTree local)
         return false;
     }
 
-    /// <summary>Records that an open has created the file.</summary>
-    internal void MarkCreated(TreePath path) => _writers.GetValueOrDefault(path)?.HasPrefix = false;
+    internal TreePath[] ListAppendOnly() => [.. _writers.Keys.Where(IsAppendOnly)];
+
+    /// <summary>Records that the tree's version may not be a prefix of the file.</summary>
+    internal void MarkUncompared(TreePath path) => _writers.GetValueOrDefault(path)?.HasPrefix = false;
 
     /// <summary>Records that the path may now lead to a file that was opened under another name.</summary>
     internal void MarkReplaced(TreePath path) => _writers.GetValueOrDefault(path)?.OnlyAppends = false;

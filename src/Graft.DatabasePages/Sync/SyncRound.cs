@@ -17,9 +17,11 @@ internal sealed class SyncRound
     private readonly List<Observation> _missing = [];
     private readonly Queue<DirtyPath> _work = new();
     private Cut _cut = new(0, [], []);
+    private long _firstCut;
     private long _previousCut;
     private string? _failure;
     private bool _needsPass;
+    private bool _hasLost;
     private volatile TreePath[] _skipped = [];
 
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
@@ -50,7 +52,7 @@ internal sealed class SyncRound
     /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
     internal async Task<string?> RunAsync(bool includesOpen, CancellationToken cancellation)
     {
-        _failure = null;
+        (_failure, _firstCut) = (null, 0);
         long startedNs = 0;
         await TryAsync(async () =>
         {
@@ -62,7 +64,7 @@ internal sealed class SyncRound
         });
 
         // After a failure, deletions may be what frees the space that the other changes need.
-        bool isCutSent = _failure is null;
+        bool isCutSent = _failure is null && !_hasLost;
         await TryAsync(() => DeleteAsync(isCutSent));
         if (_failure is null)
         {
@@ -128,11 +130,12 @@ internal sealed class SyncRound
 
     private async Task PassAsync(bool includesOpen, CancellationToken cancellation)
     {
-        _needsPass = false;
+        (_needsPass, _hasLost) = (false, false);
         _missing.Clear();
         _work.Clear();
         _previousCut = _cut.Sequence;
         _cut = Scan(cancellation);
+        _firstCut = _firstCut == 0 ? _cut.Sequence : _firstCut;
 
         // New names come first, and names that lost their file last, so that a rename without a known pair of events
         // still reaches the tree before its source is overwritten.
@@ -298,7 +301,11 @@ internal sealed class SyncRound
         ObservationCheck check = _tracker.Check(seen, _cut, scope);
         if (check != ObservationCheck.Valid)
         {
-            _needsPass |= check == ObservationCheck.Lost;
+            // A later pass repeats only for what may be a file of the first cut. Otherwise an application that keeps
+            // renaming files into new directories could hold a commit forever.
+            _hasLost |= check == ObservationCheck.Lost;
+            _needsPass |=
+                check == ObservationCheck.Lost && (_firstCut == _cut.Sequence || seen.Entry.FoundAt > _firstCut);
             return check == ObservationCheck.Lost || Planted.RenameNotFollowed;
         }
 

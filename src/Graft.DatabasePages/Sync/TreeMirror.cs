@@ -289,9 +289,11 @@ internal sealed class TreeMirror(SyncContext context)
             }
 
             Local.Rename(temporary, path);
+            context.Manifest.AbandonWriting(path, status);
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException)
         {
+            context.Manifest.AbandonWriting(temporary, Local.Stat(temporary));
             Local.Delete(temporary);
             throw;
         }
@@ -386,6 +388,7 @@ internal sealed class TreeMirror(SyncContext context)
         }
 
         Local.Delete(path);
+        context.Manifest.AbandonWriting(path, status);
     }
 
     private static bool HasData(in LocalStatus status) =>

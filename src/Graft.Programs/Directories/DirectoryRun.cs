@@ -47,6 +47,7 @@ internal sealed class DirectoryRun : IDisposable
     public void Dispose()
     {
         Sync.Dispose();
+        _wake.Dispose();
         _stopping.Dispose();
         _aborted.Dispose();
     }
@@ -68,6 +69,13 @@ internal sealed class DirectoryRun : IDisposable
     /// <inheritdoc cref="DirectorySync.EndAsync"/>
     internal async Task EndAsync(bool mayFlush)
     {
+        // The application may have exited because of an rm -rf that is still under way, so the delay applies here too.
+        while (mayFlush && !_aborted.IsCancellationRequested && !_hasFailed && Sync.HasDeferredDeletions)
+        {
+            await Task.Delay(PollInterval, CancellationToken.None);
+            mayFlush = !Sync.IsDamaged();
+        }
+
         if (!mayFlush)
         {
             await _aborted.CancelAsync();

@@ -87,7 +87,7 @@ internal sealed class InotifyWatcher : IFileWatcher
         } while (_buffer.Length - length <= HeaderBytes + TreePath.NameBytesMax + 1);
     }
 
-    // A truncation that also changes the mode has both IN_MODIFY and IN_ATTRIB. IN_UNMOUNT counts as lost events.
+    // A truncation that also changes the mode has both IN_MODIFY and IN_ATTRIB.
     private static FileEventKind? KindOf(uint mask) =>
         (mask & 0x2) != 0
             ? FileEventKind.Modified
@@ -99,7 +99,8 @@ internal sealed class InotifyWatcher : IFileWatcher
                 0x80 => FileEventKind.MovedTo,
                 0x100 => FileEventKind.Created,
                 0x200 => FileEventKind.Deleted,
-                0x2000 or 0x4000 => FileEventKind.Overflow,
+                0x2000 => FileEventKind.Unmounted,
+                0x4000 => FileEventKind.Overflow,
                 0x8000 => FileEventKind.WatchRemoved,
                 _ => null,
             };

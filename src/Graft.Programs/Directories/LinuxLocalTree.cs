@@ -67,6 +67,11 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
         using Descriptor opened = Open(directory, FileCalls.ReadOnly | DirectoryFlags, "list");
+        if (opened.IsValid && NetworkFileSystems.Contains(FileCalls.FileSystemType(opened.Number)))
+        {
+            throw new IOException($"{Describe(directory)} is on a network file system, which Graft can't replicate.");
+        }
+
         List<byte[]> names = [];
         return opened.IsValid && Succeeds(FileCalls.ReadNames(opened.Number, names), "list", directory) ? names : null;
     }
@@ -84,12 +89,16 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public ILocalFile? Open(TreePath path, bool isWritable)
     {
         // Opening a FIFO or a device would have side effects, so check the type first and again afterwards.
-        if (Stat(path).Kind != LocalKind.File)
+        if (Stat(path) is not { Kind: LocalKind.File } status)
         {
             return null;
         }
 
         int flags = (isWritable ? Linux.ReadWrite : FileCalls.ReadOnly) | FileCalls.DoNotFollow | Linux.DoNotWait;
+
+        // A lock file often has no permissions, and nothing to read either.
+        const int OwnerReads = 0x100;
+        flags |= status.Size == 0 && !isWritable && (status.Attributes.Mode & OwnerReads) == 0 ? Linux.PathOnly : 0;
         Descriptor opened = Open(path, flags, isWritable ? "write" : "read");
         LinuxFile? file = opened.IsValid ? new LinuxFile(opened.Number, () => Describe(path)) : null;
         if (file is not null && file.Stat().Kind != LocalKind.File)

@@ -72,20 +72,33 @@ internal sealed class ProgramDirectories : IDisposable
             tree,
             new FileManifest(new FileDisk(home)),
             (path, isDirectory) =>
-                Array.Exists(own, path.IsAtOrBelow) || patterns.IsExcludedInTree(path.Bytes.Span, isDirectory),
+                Array.Exists(own, path.IsAtOrBelow)
+                || patterns.IsExcludedInTree(path.Bytes.Span, isDirectory)
+                || (!isDirectory && IsSidecarExcluded(path)),
             TimeProvider.System
         )
         {
             DeleteFormerDatabase = path => DeleteFormerDatabase?.Invoke(path.ToString()),
         };
         _mirror = new TreeMirror(_context);
+
+        // A WAL from another machine would corrupt an excluded database.
+        bool IsSidecarExcluded(TreePath path) =>
+            DatabaseCompanions.DatabaseOf(path) is var database
+            && database != path
+            && patterns.IsExcludedInTree(database.Bytes.Span, isDirectory: false);
     }
 
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>
     internal Action<string>? DeleteFormerDatabase { get; init; }
 
+    /// <summary>This node's replica.</summary>
+    internal ITreeReader Tree => _context.Tree;
+
     public void Dispose()
     {
+        _run?.Dispose();
+        _pass?.Dispose();
         _context.Manifest.Heartbeat(0);
         _context.Manifest.Dispose();
         _local.Dispose();
@@ -113,6 +126,47 @@ internal sealed class ProgramDirectories : IDisposable
                     && !_context.IsExcluded(path, kind == LocalKind.Directory)
                     && (kind is LocalKind.File or LocalKind.Link || (kind == LocalKind.Directory && HasFiles(path)))
                 );
+    }
+
+    /// <summary>
+    /// Returns whether a directory that isn't replicated yet has a SQLite file among its topmost files.
+    /// </summary>
+    internal bool HasNewDatabase(ProgramRoot root)
+    {
+        const int PathsMax = 2000;
+        Span<byte> header = stackalloc byte[16];
+        List<TreePath> paths = TreeMirror.IsComplete(_context.Tree, TreePath.Of(root.Name))
+            ? []
+            : [TreePath.Of(root.Name)];
+        for (int i = 0; i < Math.Min(paths.Count, PathsMax); i++)
+        {
+            TreePath path = paths[i];
+            try
+            {
+                using ILocalFile? file = _local.Open(path, isWritable: false);
+                if (_context.IsExcluded(path, file is null))
+                {
+                    continue;
+                }
+
+                if (file?.Read(0, header) == header.Length && header.SequenceEqual("SQLite format 3\0"u8))
+                {
+                    return true;
+                }
+
+                paths.AddRange(
+                    (file is null && paths.Count < PathsMax ? _local.List(path) ?? [] : []).Select(name =>
+                        path.Child(name)
+                    )
+                );
+            }
+            catch (IOException)
+            {
+                // The import reports what is unreadable.
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Reports on the directories for the operator.</summary>
@@ -175,16 +229,7 @@ internal sealed class ProgramDirectories : IDisposable
         }
 
         // A database that was a root of its own keeps its replicated pages, which may be newer than the local file.
-        (TreePath From, TreePath To)[] moves =
-        [
-            .. databases
-                .Select(path =>
-                    (From: Path.GetFileName(path), To: ProgramRoot.FindTreePath(added, PhysicalPath.Resolve(path)))
-                )
-                .Where(move => move.To is not null && IsDatabase(move.From))
-                .DistinctBy(static move => move.From, StringComparer.Ordinal)
-                .Select(static move => (TreePath.Of(move.From), TreePath.Of(move.To!))),
-        ];
+        (TreePath From, TreePath To)[] moves = ProgramRoot.FindMoves(_context.Tree, added, databases);
         if (added.FirstOrDefault(root => IsDatabase(root.Name)) is { } clash)
         {
             throw new IOException(
@@ -275,6 +320,12 @@ internal sealed class ProgramDirectories : IDisposable
         }
     }
 
+    /// <summary>
+    /// Returns the local path of a database in the tree, or null if this machine doesn't replicate it.
+    /// </summary>
+    internal string? LocateDatabase(string name) =>
+        _context.IsExcluded(TreePath.Of(name), false) ? null : ProgramRoot.FindLocalPath(_roots, name);
+
     /// <summary>Returns the path on this machine of a path in the tree, for messages.</summary>
     internal string Locate(TreePath path) => _local.Describe(path);
 
@@ -284,15 +335,18 @@ internal sealed class ProgramDirectories : IDisposable
     private void Report(string message, bool isWarning) =>
         (isWarning ? (Action<ILogger, string>)Log.Warns : Log.Tells)(_logger, message);
 
-    // Interrupts the mirror, whose pass may be long.
-    private async Task TakeTurnAsync(CancellationToken cancellation)
+    private void InterruptMirror()
     {
         lock (_gate)
         {
             _isWanted = true;
             _pass?.Cancel();
         }
+    }
 
+    private async Task TakeTurnAsync(CancellationToken cancellation)
+    {
+        InterruptMirror();
         try
         {
             await _turn.WaitAsync(cancellation);

@@ -1,3 +1,6 @@
+using Graft.DatabasePages;
+using Graft.Supervisor;
+
 namespace Graft.Programs;
 
 /// <summary>A replicated directory of the application.</summary>
@@ -16,6 +19,29 @@ internal sealed record ProgramRoot(string Name, string Path)
         roots.FirstOrDefault(root => treePath.StartsWith(root.Name + '/', StringComparison.Ordinal)) is { } found
             ? found.Path + treePath[found.Name.Length..]
             : null;
+
+    /// <summary>Finds the databases that are roots of the tree, but whose local paths are in the directories.</summary>
+    internal static (TreePath From, TreePath To)[] FindMoves(
+        ITreeReader tree,
+        IReadOnlyList<ProgramRoot> roots,
+        IEnumerable<string> paths
+    ) =>
+        [
+            .. paths
+                .Select(path =>
+                    (
+                        From: TreePath.Of(System.IO.Path.GetFileName(path)),
+                        To: FindTreePath(roots, PhysicalPath.Resolve(path))
+                    )
+                )
+                .Where(move =>
+                    move.To is not null
+                    && tree.TryFind(move.From, out TreeEntry entry)
+                    && entry.Kind == TreeEntryKind.Database
+                )
+                .DistinctBy(static move => move.From)
+                .Select(static move => (move.From, TreePath.Of(move.To!))),
+        ];
 
     /// <summary>Returns whether a resolved path is this directory or lies inside it.</summary>
     internal bool Contains(string realPath) => $"{realPath}/".StartsWith($"{Path}/", StringComparison.Ordinal);

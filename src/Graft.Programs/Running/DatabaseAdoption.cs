@@ -38,13 +38,14 @@ internal static class DatabaseAdoption
                 RequireNamed(database, machine, isDirectory);
             }
 
-            if (machine.Has(database))
+            // A package may have put a few files into the directory on every machine, so look for the one in use.
+            if (isDirectory ? machine.HasDatabaseIn(database) : machine.Has(database))
             {
                 return machine;
             }
         }
 
-        return null;
+        return machines.FirstOrDefault(machine => machine.Has(database));
     }
 
     /// <summary>
@@ -68,7 +69,9 @@ internal static class DatabaseAdoption
             RequireNamed(database, machine, isDirectory);
         }
 
-        MachineFiles? newest = machines.Where(machine => machine.Has(database)).MaxBy(static each => each.LastRun);
+        MachineFiles? newest = machines
+            .Where(machine => machine.Has(database))
+            .MaxBy(each => (each.LastRun, each.HasDatabaseIn(database)));
         if (newest?.LastRun != lastRun && machines.FirstOrDefault(static each => !each.HasResponded) is { } silent)
         {
             throw new IOException(

@@ -21,8 +21,21 @@ internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vit
     /// Formats <see cref="NodeVitals.ProgramDatabases"/> or <see cref="NodeVitals.ProgramRoots"/>. The separator is a
     /// slash, which can't occur in a file name.
     /// </summary>
-    internal static string Format(IEnumerable<(string Name, bool HasContents)> files) =>
-        string.Join('/', files.Select(static file => (file.HasContents ? '+' : '-') + file.Name));
+    /// <param name="files">The databases or directories.</param>
+    /// <param name="withDatabase">The new directories that contain a SQLite file.</param>
+    internal static string Format(
+        IEnumerable<(string Name, bool HasContents)> files,
+        IEnumerable<string>? withDatabase = null
+    ) =>
+        string.Join(
+            '/',
+            files
+                .Select(static file => (file.HasContents ? '+' : '-') + file.Name)
+                .Concat((withDatabase ?? []).Select(static name => '*' + name))
+        );
+
+    /// <summary>Whether the machine's copy of a new directory contains a SQLite file.</summary>
+    internal bool HasDatabaseIn(string directory) => Reports('*', directory);
 
     /// <summary>
     /// Whether the machine's node was started with <c>--database</c> or <c>--files</c> for this name.

@@ -46,7 +46,8 @@ internal sealed class ProgramPlacement(
             HasProgramFile = files.HasOwn,
             ProgramDatabases = MachineFiles.Format(_databases.Select(static each => (each.Name, each.Exists))),
             ProgramRoots = MachineFiles.Format(
-                options.Roots.Select(root => (root.Name, directories!.HasContents(root)))
+                options.Roots.Select(root => (root.Name, directories!.HasContents(root))),
+                options.Roots.Where(root => directories!.HasNewDatabase(root)).Select(static root => root.Name)
             ),
             ProgramLastRun = files.LastRun,
         };
@@ -58,8 +59,10 @@ internal sealed class ProgramPlacement(
     /// <exception cref="IOException">The application must wait. The message gives the reason.</exception>
     internal async Task<(NodeId? Elsewhere, string[] ToAdopt)> ChooseAsync(CancellationToken cancellation)
     {
-        (string[] databases, string[] roots, long lastRun, int rules) = await ReadCatalogAsync(cancellation);
-        if (options.Roots.Count > 0 && rules < PageStateMachine.RulesMax)
+        (string[] databases, string[] roots, long lastRun, PageStateMachine replica) = await ReadCatalogAsync(
+            cancellation
+        );
+        if (options.Roots.Count > 0 && replica.Rules < PageStateMachine.RulesMax)
         {
             throw new IOException(
                 "--files requires all nodes to be running version 0.3.0 or later. Finish the upgrade, or start this "
@@ -67,15 +70,17 @@ internal sealed class ProgramPlacement(
             );
         }
 
+        // A database that leaves a directory is replicated already, under its path in that directory.
+        TreePath[] leaving = [.. DatabaseMoves.FindLeaving(replica.Tree, options).Select(static move => move.To)];
         string[] replicated = [.. databases, .. roots];
         string[] named =
         [
-            .. _databases.Select(static each => each.Name),
+            .. _databases.Select(static each => each.Name).Where(name => !leaving.Contains(TreePath.Of(name))),
             .. options.Roots.Select(static each => each.Name),
         ];
         string[] added = [.. named.Except(replicated, StringComparer.Ordinal)];
         string[] unnamed = [.. replicated.Except(named, StringComparer.Ordinal)];
-        bool isFirstStart = replicated.Length == 0;
+        bool isFirstStart = replica.Tree.EntryCount == 0;
         if (isFirstStart)
         {
             await PageMembers.UntilJoinedAsync(pages, options.Machines.Count, cancellation);
@@ -169,11 +174,14 @@ internal sealed class ProgramPlacement(
     private bool IsDirectory(string name) => options.Roots.Any(root => root.Name == name);
 
     // A directory whose import was interrupted counts as missing, so that the import is repeated.
-    private async Task<(string[] Databases, string[] Directories, long LastRun, int Rules)> ReadCatalogAsync(
-        CancellationToken cancellation
-    )
+    private async Task<(
+        string[] Databases,
+        string[] Directories,
+        long LastRun,
+        PageStateMachine Replica
+    )> ReadCatalogAsync(CancellationToken cancellation)
     {
-        (string[], string[], long, int) catalog = ([], [], 0, 0);
+        (string[], string[], long, PageStateMachine) catalog = default;
         bool isRestoring = false;
         await pages.VisitAsync(
             visited =>
@@ -185,7 +193,7 @@ internal sealed class ProgramPlacement(
                     NamesOf(TreeEntryKind.Database),
                     NamesOf(TreeEntryKind.Directory),
                     (long)machine.Run.Number,
-                    machine.Rules
+                    machine
                 );
 
                 string[] NamesOf(TreeEntryKind kind) =>

@@ -293,6 +293,7 @@ internal sealed class ProgramRunner(
         bool mayFlush = false;
         try
         {
+            await MoveDatabasesAsync(run, leading);
             DirectoryRun? tracked = runOptions.Roots.Count > 0 ? await BeginDirectoriesAsync(run, leading, stop) : null;
             RunDatabases databases = await MakeFilesAsync(run, runOptions, leading)
                 ?? throw new OperationCanceledException("Another run has begun.");
@@ -329,8 +330,25 @@ internal sealed class ProgramRunner(
         }
     }
 
+    private async Task MoveDatabasesAsync(PageRun run, CancellationToken leading)
+    {
+        using PageSource? source = await _writer.OpenSourceAsync(run, leading);
+        if (source is not null)
+        {
+            await DatabaseMoves.ApplyAsync(run, DatabaseMoves.FindLeaving(source.Tree, options));
+            await DatabaseMoves.ApplyAsync(
+                run,
+                DatabaseMoves.FindReturning(source.Tree, options.Roots, ListPaths(source.Tree))
+            );
+        }
+    }
+
+    // A placeholder must not move into a directory, where it would hide the file from the import.
+    private IEnumerable<string> ListPaths(ITreeReader tree) =>
+        files.ListPaths().Where(path => !DatabasePlaceholder.IsAt(tree, Path.GetFileName(path)));
+
     private Task ImportAsync(PageRun run, IReadOnlyList<ProgramRoot> roots, CancellationToken cancellation) =>
-        directories!.ImportAsync(run, roots, files.ListPaths(), cancellation);
+        directories!.ImportAsync(run, roots, ListPaths(directories.Tree), cancellation);
 
     // The placement has made sure that this machine provides the directories that the cluster lacks.
     private async Task<DirectoryRun> BeginDirectoriesAsync(

@@ -155,16 +155,19 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         File.Delete(_first["other"]);
         await _first.CommitAsync();
         (string? session, string? other) = (ReadTree("session"), ReadTree("other"));
-        await _first.StopAsync();
+        Task stopping = _first.StopAsync();
+        Directory.Delete(_first.Root.Path);
+        await stopping;
 
         Assert.Equal((null, "2"), (session, other));
-        Assert.Null(ReadTree("other"));
+        Assert.Equal("2", ReadTree("other"));
     }
 
     [Fact]
     public async Task Excluded_files_are_neither_replicated_nor_changed()
     {
         _first.Write("app.log", "first");
+        _first.Write("app.log-wal", "first");
         _first.Write("cache/page", "first");
         _first.Write("a/cache/page", "kept");
         _second.Write("gone/app.log", "second");
@@ -175,6 +178,8 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         await _second.StartAsync();
 
         Assert.False(hadContents);
+        Assert.Null(_second.Directories.LocateDatabase("data/cache/cache.db"));
+        Assert.Null(ReadTree("app.log-wal"));
         Assert.Equal((null, null, "kept"), (ReadTree("app.log"), ReadTree("cache/page"), ReadTree("a/cache/page")));
         Assert.Equal("second", _second.Read("gone/app.log"));
     }
@@ -193,6 +198,7 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
 
         await _second.StartAsync();
         _second.Write("same", "newer");
+        _second.Hint(FileHint.Removing, "deleted");
         File.Delete(_second["deleted"]);
         await _second.StopAsync();
         await _first.StartAsync();
@@ -302,15 +308,97 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_named_database_moves_into_the_directory_that_is_added_around_it()
+    public async Task A_named_database_keeps_its_pages_when_its_directory_is_added_and_dropped()
     {
         PageRun earlier = await _log.BeginRunAsync();
         await CommitPageAsync("app.db", earlier);
         _first.Write("db/app.db", "a stale local file");
 
-        await _first.StartAsync(_first["db/app.db"]);
+        ITreeReader tree = _log.Machine.Tree;
+        var withoutDirectory = new ProgramOptions
+        {
+            Command = ["true"],
+            Databases = [new ProgramDatabase("app.db", _first["db/app.db"])],
+            Machines = [],
+            Supervisor = [],
+            Home = _first.Home,
+        };
+        _log.Applied = () =>
+            Assert.Equal(TreeMirror.IsComplete(tree, TreePath.Of("data")), !tree.TryFind(TreePath.Of("app.db"), out _));
 
-        Assert.Equal([TreePath.Of("data/db/app.db")], _log.Machine.Tree.ListDatabases());
+        await _first.StartAsync(_first["db/app.db"]);
+        await _first.StopAsync();
+        _log.Applied = null;
+        IReadOnlyList<TreePath> added = tree.ListDatabases();
+        await DatabaseMoves.ApplyAsync(_first.Run, DatabaseMoves.FindLeaving(tree, withoutDirectory));
+        IReadOnlyList<TreePath> dropped = tree.ListDatabases();
+        await DatabaseMoves.ApplyAsync(
+            _first.Run,
+            DatabaseMoves.FindReturning(tree, [_first.Root], [_first["db/app.db"]])
+        );
+
+        Assert.Equal([TreePath.Of("data/db/app.db")], added);
+        Assert.Equal([TreePath.Of("app.db")], dropped);
+        Assert.Equal(added, tree.ListDatabases());
+    }
+
+    [Fact]
+    public async Task A_file_that_an_unknown_process_keeps_writing_delays_only_one_commit()
+    {
+        await _first.StartAsync();
+        using Microsoft.Win32.SafeHandles.SafeFileHandle output = OpenToWrite("output");
+        await RandomAccess.WriteAsync(output, Draw(10), 0, TestContext.Current.CancellationToken);
+        await _first.CommitAsync();
+        byte[]? first = _log.Read("data/output");
+
+        await RandomAccess.WriteAsync(output, Draw(10), 10, TestContext.Current.CancellationToken);
+        Task<string?> second = _first.Sync.WaitAsync(CancellationToken.None).AsTask();
+
+        Assert.True(second.IsCompleted);
+        Assert.Equal(Draw(10), first);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("appended")]
+    public async Task An_edit_of_a_large_file_that_is_open_for_appending_is_not_lost(string tail)
+    {
+        _first.Write("table", Draw(Large));
+        await _first.StartAsync();
+        byte[] edited = [.. "edit"u8, .. Draw(Large).AsSpan(4), .. Encoding.UTF8.GetBytes(tail)];
+
+        _first.Hint(FileHint.OpenedToAppend, "table");
+        using (Microsoft.Win32.SafeHandles.SafeFileHandle table = OpenToWrite("table"))
+        {
+            await RandomAccess.WriteAsync(table, edited, 0, TestContext.Current.CancellationToken);
+        }
+
+        await _first.CommitAsync();
+        await (tail.Length > 0 ? _first.StopAsync() : Task.CompletedTask);
+
+        Assert.Equal(edited, _log.Read("data/table"));
+    }
+
+    [Fact]
+    public void Only_a_directory_with_a_SQLite_file_counts_as_in_use()
+    {
+        _first.Write(".htaccess", "Require all denied");
+        _second.Write("db/site", "SQLite format 3\0");
+
+        Assert.False(_first.Directories.HasNewDatabase(_first.Root));
+        Assert.True(_second.Directories.HasNewDatabase(_second.Root));
+    }
+
+    [Fact]
+    public void An_abandoned_temporary_file_does_not_vouch_for_the_next_file_with_its_inode()
+    {
+        using var manifest = new FileManifest(new Storage.MemoryDisk());
+        var temporary = new LocalStatus(LocalKind.File, Inode: 7, Size: 0, default, ChangedNs: 1, Links: 1);
+
+        manifest.BeginWriting(TreePath.Of("data/a"), temporary);
+        manifest.AbandonWriting(TreePath.Of("data/a"), temporary with { Size = 5 });
+
+        Assert.False(manifest.IsReplicated(TreePath.Of("data/b"), temporary with { Size = 9 }));
     }
 
     [Fact]

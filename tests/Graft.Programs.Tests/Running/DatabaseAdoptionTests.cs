@@ -44,7 +44,7 @@ public sealed class DatabaseAdoptionTests
     [Fact]
     public void A_directory_is_adopted_by_the_same_rules()
     {
-        MachineFiles[] machines = [Report("m1", "-site"), Report("m2", "+site"), Report("m3", "+other")];
+        MachineFiles[] machines = [Report("m1", "+site"), Report("m2", "+site/*site"), Report("m3", "+other")];
 
         IOException waits = Assert.Throws<IOException>(() =>
             DatabaseAdoption.ChooseLater("site", machines, lastRun: 0, isDirectory: true)

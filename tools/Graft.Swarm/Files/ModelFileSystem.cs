@@ -7,7 +7,9 @@ namespace Graft.Swarm;
 /// One machine's replicated directory, with what makes Linux hard to follow: coarse timestamps, reused inode numbers,
 /// descriptors that outlive their close, and an event queue that coalesces and overflows.
 /// </summary>
+#pragma warning disable CA1001 // The tracker owns the watcher.
 internal sealed class ModelFileSystem : ILocalTree
+#pragma warning restore CA1001
 {
     internal const string RootName = "r";
 
