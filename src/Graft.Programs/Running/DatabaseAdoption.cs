@@ -85,6 +85,30 @@ internal static class DatabaseAdoption
         return newest;
     }
 
+    /// <summary>
+    /// While machines are being restarted with a new directory, finds one that can keep running the application with
+    /// the previous options.
+    /// </summary>
+    /// <param name="directories">The directories that this machine names and the cluster doesn't have.</param>
+    /// <param name="replicated">The databases and directories that the cluster has.</param>
+    /// <param name="machines">The members that can run the application.</param>
+    /// <returns>The one of those machines that ran the application last, or null.</returns>
+    internal static MachineFiles? FindUnchanged(
+        string[] directories,
+        string[] replicated,
+        IReadOnlyList<MachineFiles> machines
+    )
+    {
+        string[] inUse = [.. replicated.Where(name => machines.Any(machine => machine.Names(name)))];
+        return machines
+            .Where(machine =>
+                inUse.Length > 0
+                && Array.TrueForAll(inUse, machine.Names)
+                && !Array.TrueForAll(directories, machine.Names)
+            )
+            .MaxBy(static machine => machine.LastRun);
+    }
+
     /// <summary>Returns the option of <c>graft run</c> that names a database or a directory.</summary>
     internal static string Option(bool isDirectory) => isDirectory ? "--files" : "--database";
 

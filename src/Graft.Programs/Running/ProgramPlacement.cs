@@ -90,6 +90,21 @@ internal sealed class ProgramPlacement(
             added.Length + unnamed.Length == 0
                 ? []
                 : await machines.AskAsync(DescribeFiles(new NodeVitals()), isFirstStart, cancellation);
+        if (
+            !isFirstStart
+            && DatabaseAdoption.FindUnchanged([.. added.Where(IsDirectory)], replicated, all) is { } unchanged
+            && pages.Members.IsVoter(unchanged.Node)
+        )
+        {
+            Log.Warns(
+                logger,
+                $"{unchanged.Address} was started without the new --files option, so the application is moving there, "
+                    + "and the directory isn't replicated yet. Restart all machines with the same --files options."
+            );
+            await _main.TransferLeadershipAsync(unchanged.Node, cancellation: cancellation);
+            return (unchanged.Node, []);
+        }
+
         Dictionary<string, MachineFiles?> holders = added.ToDictionary(
             static name => name,
             name =>

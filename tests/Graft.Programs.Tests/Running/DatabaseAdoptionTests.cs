@@ -61,6 +61,15 @@ public sealed class DatabaseAdoptionTests
             new(address, default, new NodeVitals { HasProgramFile = false, ProgramRoots = roots });
     }
 
+    [Theory]
+    [InlineData("m2", "+a.db", "+a.db", "+a.db/+site")]
+    [InlineData(null, "+a.db/-site", "?", "+a.db/+site")]
+    [InlineData(null, "+b.db", "+a.db/+site", "+a.db/+site")]
+    public void The_application_keeps_running_while_a_directory_is_being_added(
+        string? expected,
+        params string[] machines
+    ) => Assert.Equal(expected, DatabaseAdoption.FindUnchanged(["site"], ["a.db"], Read(machines))?.Address);
+
     [Fact]
     public void At_the_first_start_a_node_of_version_0_2_can_provide_the_file() =>
         Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("a.db", Read("-a.db", "", "+a.db"))?.Address);
