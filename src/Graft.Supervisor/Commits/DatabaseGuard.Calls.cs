@@ -56,6 +56,27 @@ internal sealed partial class DatabaseGuard
 
     private bool TryHandleOpen(in HeldCall call)
     {
+        // A promoted file is no longer replicated as an ordinary one. The caller must not go on to commit a reference
+        // to it in another database before the cluster has its pages.
+        if (call.Role != FileRole.Main && !IsReplicated)
+        {
+            if (Has(Conditions.RepairRefused))
+            {
+                _reports.Fail(call);
+                return true;
+            }
+
+            if (IsIdle && TryObserve(out bool isKnown) && isKnown)
+            {
+                BeginRepair(_repairAt);
+            }
+
+            if (!IsIdle || HasFailed || Has(Conditions.NoMajority | Conditions.Suspect))
+            {
+                return false;
+            }
+        }
+
         if (IsIdle && call.Role == FileRole.Wal)
         {
             _tracker.Load();

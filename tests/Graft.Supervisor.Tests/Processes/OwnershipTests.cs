@@ -206,6 +206,23 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
+    public void A_discovered_database_is_replicated_before_its_first_connection_can_use_it()
+    {
+        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        _folder.Type("python3", "sql.py", "data/7.db", "pragma journal_mode=wal; create table t as select 1 a");
+        using NodeDouble node = _folder.StartWith([], "sh", "-c", "read a; python3 sql.py data/7.db 'select * from t'");
+        node.Hold(true);
+        node.Type("go");
+        node.WaitFor(() => node.Held == 1);
+
+        Assert.False(File.Exists(Path.Join(_folder.Folder, "data/7.db-wal")), "The open of the WAL must wait.");
+
+        node.Hold(false);
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+        _folder.AssertCopied();
+    }
+
+    [Fact]
     public void A_named_file_that_is_not_a_database_fails_the_start()
     {
         File.WriteAllText(_folder.Database, "encrypted");
