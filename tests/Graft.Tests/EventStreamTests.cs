@@ -15,7 +15,7 @@ public sealed class EventStreamTests
             List<NodeEvent> events = [];
             Task reading = CollectAsync(world.Nodes["b"], events);
 
-            await world.Leader.Group().TransferLeadershipAsync(c);
+            await world.Leader.Group().TransferLeadershipAsync(c, default, CancellationToken.None);
             await world.World.DelayAsync(TimeSpan.FromSeconds(1));
             await world.StopAsync("b");
             await reading;

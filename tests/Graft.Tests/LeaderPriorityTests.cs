@@ -50,7 +50,10 @@ public sealed class LeaderPriorityTests
         {
             await StartAsync(world, a: preferred == "a" ? 1 : 0, b: preferred == "b" ? 1 : 0);
 
-            await world.Nodes["a"].Group().TransferLeadershipAsync(world.Nodes["c"].Id);
+            await world
+                .Nodes["a"]
+                .Group()
+                .TransferLeadershipAsync(world.Nodes["c"].Id, default, CancellationToken.None);
             await world.World.DelayAsync(Delay / 2);
             if (isFormerLeaderStopped)
             {

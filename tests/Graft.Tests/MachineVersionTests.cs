@@ -106,7 +106,9 @@ public sealed class MachineVersionTests
             ApplyHaltedException halted = node.Group().Halted!;
             Assert.Contains("supports only versions up to 1", halted.Message, StringComparison.Ordinal);
             Assert.Empty(world.Machines["a"].Applied);
-            await Assert.ThrowsAsync<RejectedException>(() => node.Group().SkipAsync(halted.Index));
+            await Assert.ThrowsAsync<RejectedException>(() =>
+                node.Group().SkipAsync(halted.Index, default, CancellationToken.None)
+            );
 
             await world.StopAsync("a");
             version = 2;

@@ -98,7 +98,7 @@ public sealed partial class PeersTests
         MemoryCluster.Play(async world =>
         {
             List<string> records = [];
-            Task<GraftNode> Start(string name, string address) =>
+            Task<GraftNode> StartPeerAsync(string name, string address) =>
                 StartAsync(
                     world,
                     name,
@@ -106,7 +106,7 @@ public sealed partial class PeersTests
                     Bind(("Peers", "app:4001"), ("BootstrapExpect", "3"))
                 );
 
-            Task<GraftNode>[] starting = [.. Three.Select(name => Start(name, $"{name}1"))];
+            Task<GraftNode>[] starting = [.. Three.Select(name => StartPeerAsync(name, $"{name}1"))];
             await world.World.DelayAsync(TimeSpan.FromSeconds(3));
             records.AddRange(["b1", "c1"]);
             await world.World.DelayAsync(TimeSpan.FromSeconds(20));
@@ -118,7 +118,7 @@ public sealed partial class PeersTests
             await ContextTasks.WhenAllAsync(Three.Select(world.StopAsync));
             records.Clear();
             records.AddRange(["a2", "b2", "c2"]);
-            await ContextTasks.WhenAllAsync(Three.Select(name => Start(name, $"{name}2")));
+            await ContextTasks.WhenAllAsync(Three.Select(name => StartPeerAsync(name, $"{name}2")));
             await AssertOneClusterAsync(world, voters: 3);
         });
 
