@@ -74,7 +74,13 @@ internal sealed class ExecRouter(
             await Task.Delay(PollInterval / 10, cancellation);
         }
 
-        byte[] answer = new byte[1];
+        return ReadAnswer(caller);
+    }
+
+    // Doesn't block, because the socket is readable. An asynchronous read would make the socket non-blocking.
+    private static bool ReadAnswer(Socket caller)
+    {
+        Span<byte> answer = stackalloc byte[1];
         return caller.Receive(answer) == 1 && answer[0] == 1;
     }
 

@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Net.Sockets;
 using Graft.Consensus;
 using Graft.DatabasePages;
-using Graft.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net.Sockets;
 using Graft.DatabasePages;
-using Graft.Network;
 using Graft.Supervisor;
 using Microsoft.Extensions.Logging;
 using SupervisorLogLevel = Graft.Supervisor.LogLevel;
