@@ -195,6 +195,8 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
+            // The scan must count as later than any earlier confirmation of the directory.
+            _sequence++;
             Observation seen = Describe(directory);
             int watch = IsIgnored(seen.Path, isDirectory: true) ? IFileWatcher.Missing : _watches.Watch(seen.Path);
             if (!IsScanValid(seen))
@@ -401,6 +403,17 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
+    /// <summary>
+    /// Returns whether the file at a dirty path, or a directory above it, has left for an unknown place.
+    /// </summary>
+    internal bool IsDisplaced(DirtyPath entry)
+    {
+        lock (_gate)
+        {
+            return FindDisplacement(entry.Path) > 0;
+        }
+    }
+
     internal bool IsUnwatched(TreePath path)
     {
         lock (_gate)
@@ -441,7 +454,14 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
+            Drain();
             _writers.Adopt(path, holder);
+
+            // The holder may be a forked child, whose parent has written and closed the file since it was read.
+            if (_dirty.ContainsKey(path))
+            {
+                Require(path);
+            }
         }
     }
 

@@ -24,6 +24,7 @@ internal sealed class OpenWriters(ILocalTree local)
         {
             writer.Holder = new FileWriter(process, -1);
             writer.OnlyAppends &= isAppend;
+            writer.IsReopened = true;
             return true;
         }
 
@@ -74,7 +75,7 @@ internal sealed class OpenWriters(ILocalTree local)
     {
         if (
             _writers.TryGetValue(path, out Writer? writer)
-            && ((isLarge && writer.OnlyAppends) || (!isClosed && IsOpen(path)))
+            && ((isLarge && writer.OnlyAppends) || ((!isClosed || writer.IsReopened) && IsOpen(path)))
         )
         {
             writer.HasPrefix = true;
@@ -108,6 +109,8 @@ internal sealed class OpenWriters(ILocalTree local)
         {
             if (_writers.Remove(path, out Writer? writer))
             {
+                // The hint of another open may still arrive under the old name.
+                writer.OnlyAppends = false;
                 _writers[path.Moved(from, to)] = writer;
             }
         }
@@ -116,6 +119,9 @@ internal sealed class OpenWriters(ILocalTree local)
     private sealed class Writer
     {
         internal required FileWriter Holder { get; set; }
+
+        /// <summary>Whether the file may have several descriptors, so that one close proves nothing.</summary>
+        internal bool IsReopened { get; set; }
 
         /// <summary>Whether every open had <c>O_APPEND</c>.</summary>
         internal required bool OnlyAppends { get; set; }

@@ -254,7 +254,7 @@ internal sealed class SyncRound
             {
                 using ILocalFile? file = _context.Local.Open(seen.Path, isWritable: false);
                 ObservationCheck check = _tracker.Check(seen, _cut, TreeScope.None);
-                if (check == ObservationCheck.Valid && file is not null)
+                if (check == ObservationCheck.Valid && file is not null && !_tracker.IsDisplaced(move.Entry))
                 {
                     await _files.SendAsync(file, seen, move.From, move, cancellation);
                     return true;
@@ -271,7 +271,7 @@ internal sealed class SyncRound
             }
 
             // The file is gone. If it has only left for an unknown place, its last version must survive in the tree.
-            if (!move.Entry.IsDisplaced || _tracker.IsStale(_cut))
+            if (!_tracker.IsDisplaced(move.Entry) || _tracker.IsStale(_cut))
             {
                 return false;
             }
@@ -307,6 +307,14 @@ internal sealed class SyncRound
             _needsPass |=
                 check == ObservationCheck.Lost && (_firstCut == _cut.Sequence || seen.Entry.FoundAt > _firstCut);
             return check == ObservationCheck.Lost || Planted.RenameNotFollowed;
+        }
+
+        // The file that left this path may be the lost one, whose only copy is then the tree's entry here.
+        if (_hasLost && _tracker.IsDisplaced(seen.Entry))
+        {
+            _needsPass |=
+                _firstCut == _cut.Sequence || seen.Entry.FoundAt > _firstCut || status.Kind != LocalKind.Missing;
+            return true;
         }
 
         _context.Tree.TryFind(seen.Path, out TreeEntry old);
@@ -366,7 +374,7 @@ internal sealed class SyncRound
         // Without a watch, nothing reports where a file went after the scan.
         _needsPass |=
             seen.Entry.ModifiedAt > _previousCut && status.Kind == LocalKind.Missing && _tracker.IsUnwatched(seen.Path);
-        if (old.Kind == TreeEntryKind.Free)
+        if (old.Kind == TreeEntryKind.Free && !_sender.IsDirectory(seen.Path))
         {
             _sender.WhenApplied(() => _tracker.Confirm(seen));
         }

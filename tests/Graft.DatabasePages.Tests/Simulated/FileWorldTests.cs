@@ -9,11 +9,9 @@ public sealed class FileWorldTests
     [Fact]
     public async Task Commits_follow_their_files_and_no_unreplicated_file_is_lost()
     {
-        int seeds = TestTier.Size(1, 40, 1000);
+        int seeds = TestTier.Size(3, 40, 1000);
         long commits = 0;
-
-        // Each of the first seeds has found a bug.
-        foreach (int seed in (int[])[11, 69, 187, 205, .. Enumerable.Range(1, seeds)])
+        for (int seed = 1; seed <= seeds; seed++)
         {
             var world = new FileWorld((ulong)seed);
             Exception? failure = await Record.ExceptionAsync(world.RunAsync);

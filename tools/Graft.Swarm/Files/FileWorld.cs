@@ -317,9 +317,14 @@ internal sealed class FileWorld
         }
 
         // If Graft doesn't learn where a file went, it orders the changes by a heuristic until the round ends.
+        // A directory that replaces a file must reach the tree before that file can reappear inside it.
         ModelFileSystem files = run.Machine.Files;
         bool isBlind = files.HasLostEvents || files.WatchLimit < int.MaxValue || run.HasRefusal;
-        foreach (FileDependency file in _confirmed.Values.Where(file => !isBlind || !file.IsRenamed))
+        foreach (
+            FileDependency file in _confirmed.Values.Where(file =>
+                !(isBlind && file.IsRenamed) && !file.IsBelowFormerName
+            )
+        )
         {
             ModelCheck.True(file.IsIn(_log), $"the files of a confirmed commit must stay in the tree: {file}");
         }

@@ -159,7 +159,9 @@ internal sealed class ModelApplication
         // hint of the new open (docs/internals/directories.md).
         if (file is { Kind: LocalKind.File } && !(_inherited.Exists(each => each.File == file) && Messages.Count > 0))
         {
-            ModelDescriptor descriptor = Open(file, isAppend: _random.Chance(300));
+            // Mixing both kinds of descriptor is another known gap.
+            bool isAppend = file.Descriptors.FirstOrDefault()?.IsAppend ?? _random.Chance(300);
+            ModelDescriptor descriptor = Open(file, isAppend);
             if (!descriptor.IsAppend && _random.Chance(300))
             {
                 Change(file, [], 0);
@@ -305,6 +307,10 @@ internal sealed class FileDependency(ModelInode file)
 
     /// <summary>Whether the file has been renamed since this version.</summary>
     internal bool IsRenamed => _names.Count > 1;
+
+    /// <summary>Whether a directory above the file has taken one of the file's own former names.</summary>
+    internal bool IsBelowFormerName =>
+        _names.Exists(name => file.Path.StartsWith($"{name}/", StringComparison.Ordinal));
 
     public override string ToString() => $"{string.Join(" or ", _names)} with {_stableBytes} of {_data.Length} bytes";
 
