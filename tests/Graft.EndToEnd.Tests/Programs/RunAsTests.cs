@@ -1,8 +1,10 @@
+using System.Runtime.Versioning;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>Tests <c>graft run --run-as</c>, started as root.</summary>
+[SupportedOSPlatform("linux")]
 [Trait("Tier", "All")]
 public sealed class RunAsTests : IDisposable
 {
