@@ -38,6 +38,9 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
     }
 
     /// <summary>Downloads a backup into a new directory, which appears only when complete and durable.</summary>
+    /// <exception cref="FailureException">
+    /// The download failed, or a database is corrupt. In the second case, the directory is kept.
+    /// </exception>
     internal static async Task<TreeBackup> FetchAsync(
         Invocation run,
         Connection connection,
@@ -64,6 +67,7 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
                 path,
                 cancellationToken
             );
+            TreeFiles.CheckDatabases(TreeBundle.Read(bundle), scratch, run.SqliteLibrary, cancellationToken);
             return new TreeBackup(totals, http.Node, index ?? 0);
         }
         catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)

@@ -49,6 +49,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
             throw Refused($"this restore point has no directory '{root}'; it contains: {string.Join(", ", roots)}");
         }
 
+        TreeFiles.CheckDatabases(TreeItem.List(tree, top), scratch, run.SqliteLibrary, cancellationToken);
         IEnumerable<TreeItem> items = TreeItem.List(tree, top);
         TreeTotals totals = selection.IsBundle
             ? await TreeFiles.WriteBundleAsync(items, path, cancellationToken)

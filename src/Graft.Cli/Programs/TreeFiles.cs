@@ -86,6 +86,24 @@ internal static class TreeFiles
         file.Flush(flushToDisk: true);
     }
 
+    /// <summary>Checks the structure of each database among the items.</summary>
+    /// <exception cref="FailureException">A database is corrupt.</exception>
+    internal static void CheckDatabases(
+        IEnumerable<TreeItem> items,
+        ScratchDirectory scratch,
+        string? library,
+        CancellationToken cancellationToken
+    )
+    {
+        string copy = scratch.PathOf("checked.db");
+        foreach (TreeItem item in items.Where(static item => item.Kind == TreeEntryKind.Database))
+        {
+            WriteFile(item, copy, cancellationToken);
+            _ = LocalDatabase.CheckExternal(copy, library, item.Path.ToString());
+            File.Delete(copy);
+        }
+    }
+
     /// <summary>
     /// Replaces the files that the cluster replicates as databases by checked copies of their last committed states,
     /// and omits their journals. Any other SQLite file stays an ordinary file until the application opens it.

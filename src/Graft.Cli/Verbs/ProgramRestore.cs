@@ -324,6 +324,18 @@ internal sealed class ProgramRestore(
                 return new Source(file.Path, file.Summary, Database: null, totals);
             }
 
+            // In version 0.2.0, graft run archived only the node's own database, which is normally empty.
+            if (restored.Export is null && (selection.Database is null || file.Tables.Count == 0))
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"'{given}' contains no data of a graft run application")
+                    {
+                        Outcome = Outcome.NotApplied,
+                        Hints = ["to restore the tables of a graft start archive, add --database NAME"],
+                    }
+                );
+            }
+
             // The database may have moved into a replicated directory, or out of one, since that point.
             string? name =
                 restored.Export?.Name is { } path && target.Databases.ContainsKey(path)

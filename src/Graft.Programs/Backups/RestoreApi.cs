@@ -110,7 +110,11 @@ internal sealed class RestoreApi(
             && file.Kind == TreeEntryKind.File
         )
         {
-            return name;
+            return TreeItem
+                .List(tree, TreePath.Of(name))
+                .All(static item => item.Size == 0 || DatabaseLayout.IsDatabase(item))
+                ? name
+                : throw new RequestRefusedException($"{name} is not a SQLite database, so it wasn't replaced");
         }
 
         string[] known =

@@ -69,7 +69,10 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
     }
 
     /// <summary>Replaces the roots that a backup contains, and leaves all other roots unchanged.</summary>
-    /// <remarks>The application can't start from the first change until the last.</remarks>
+    /// <remarks>
+    /// The application can't start from the first change until the last. The directories are marked as incomplete
+    /// meanwhile, so that an interrupted restore can be finished only by one that replaces all of them.
+    /// </remarks>
     /// <param name="items">The backup's items.</param>
     /// <param name="kinds">The kind of each of those items.</param>
     /// <exception cref="IOException">The cluster rejected a change, or its outcome is unknown.</exception>
@@ -78,7 +81,17 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         IReadOnlyDictionary<TreePath, TreeEntryKind> kinds
     )
     {
+        foreach ((byte[] name, TreeEntry entry) in Tree.List(default))
+        {
+            var root = new TreePath(name);
+            if (Tree.IsRestoring && entry.IsIncomplete && !kinds.ContainsKey(root))
+            {
+                throw new IOException($"an interrupted restore left {root} incomplete, and this backup lacks it.");
+            }
+        }
+
         await AddAsync(static batch => batch.TryAddRestoring(true));
+        await MarkRootsAsync(kinds, isIncomplete: true);
         await FlushAsync();
 
         // Deleting first keeps the tree within its limits.
@@ -104,6 +117,8 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
             await ReplaceAsync(item);
         }
 
+        await FlushAsync();
+        await MarkRootsAsync(kinds, isIncomplete: false);
         await AddAsync(static batch => batch.TryAddRestoring(false));
         await FlushAsync();
     }
@@ -116,6 +131,17 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         }
     }
 
+    private async Task MarkRootsAsync(IReadOnlyDictionary<TreePath, TreeEntryKind> kinds, bool isIncomplete)
+    {
+        foreach (TreePath root in kinds.Keys.Where(static path => path.IsRoot))
+        {
+            if (Tree.TryFind(root, out TreeEntry entry) && entry.Kind == TreeEntryKind.Directory)
+            {
+                await AddAsync(batch => batch.TryAddDirectory(root, entry.Attributes, isIncomplete));
+            }
+        }
+    }
+
     private async Task ReplaceAsync(TreeItem item)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -125,9 +151,9 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         if (item.Kind == TreeEntryKind.Directory)
         {
             _directories[path] = attributes;
-            if (old is not { IsIncomplete: false } || found.Attributes != attributes)
+            if (old is null || found.Attributes != attributes)
             {
-                await AddAsync(batch => batch.TryAddDirectory(path, attributes));
+                await AddAsync(batch => batch.TryAddDirectory(path, attributes, isIncomplete: path.IsRoot));
             }
 
             return;

@@ -179,6 +179,84 @@ public sealed class ApplicationRestoreTests
         }
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_interrupted_restore_is_not_finished_by_restoring_another_directory()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("data", "keys");
+        node.WriteFile("old/data/gone", "old");
+        node.WriteFile("old/keys/key", "old");
+        node.WriteFile("new/file", "new");
+        await node.RestoreAsync(node.PathOf("old"));
+        string[] restoreData = ["restore", node.PathOf("new"), "--files", "data", "--yes", "--no-safety-copy"];
+        node.InterruptsAfter = 3;
+        await node.RunAsync(FailureCode.UnknownOutcome, restoreData);
+
+        TestTerminal refused = await node.RunAsync(
+            FailureCode.Error,
+            ["restore", node.PathOf("old/keys"), "--files", "keys", "--yes"]
+        );
+
+        Assert.Contains("left data incomplete", refused.Talk, StringComparison.Ordinal);
+        Assert.True(node.Tree.IsRestoring);
+        await node.RunAsync(restoreData);
+        Assert.Null(ProgramData.WhyIncomplete(node.Tree));
+        Assert.Equal("data/file=new keys/key=old", Files(node));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_database_does_not_replace_an_ordinary_file()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("data");
+        node.WriteFile("in/data/key", "secret");
+        await node.RestoreAsync(node.PathOf("in"));
+
+        await node.RunAsync(
+            FailureCode.Error,
+            ["restore", node.WriteDatabase("shop.db", Shop), "--database", "data/key", "--yes", "--no-safety-copy"]
+        );
+
+        Assert.Equal("data/key=secret", Files(node));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_corrupt_database_fails_a_backup_and_a_restore_of_everything()
+    {
+        using var scratch = new ScratchDirectory();
+        string archive = scratch.CreateDirectory("archive");
+        await using ApplicationServer node = await ApplicationServer.StartAsync(
+            options => options.Archive = archive,
+            "shop.db",
+            "data"
+        );
+        byte[] whole = await File.ReadAllBytesAsync(node.WriteDatabase("in/shop.db", Shop), Token);
+        node.WriteFile("in/data/file", "new");
+        await node.RestoreAsync(node.PathOf("in"));
+        byte[] page = new byte[4096];
+        await node.MaintainAsync(
+            async (run, _) =>
+                Assert.Equal(
+                    PageOutcome.Done,
+                    await run.Begin("shop.db", number: 1, page.Length, 2)
+                        .SendAsync(new uint[] { 1, 2 }, (byte[])[.. whole[..4096], .. page], true)
+                ),
+            Token
+        );
+        await node.RunAsync("archive", "snapshot");
+
+        TestTerminal backup = await node.RunAsync(FailureCode.Refused, "backup", "--all", node.PathOf("out"));
+        TestTerminal restore = await node.RunAsync(
+            FailureCode.Refused,
+            ["restore", archive, "--yes", "--no-safety-copy"]
+        );
+
+        Assert.Contains("'shop.db' is corrupt", backup.Talk, StringComparison.Ordinal);
+        Assert.Contains("'shop.db' is corrupt", restore.Talk, StringComparison.Ordinal);
+        Assert.True(File.Exists(node.PathOf("out/data/file")));
+    }
+
     [Theory]
     [InlineData("data/", "data/link@", "data/link/file")]
     [InlineData("data/", "data/../file")]
@@ -234,7 +312,12 @@ public sealed class ApplicationRestoreTests
     private static async Task<string> ShellAsync(string directory, string script)
     {
         using Process shell = Process.Start(
-            new ProcessStartInfo("sh", ["-ec", script]) { WorkingDirectory = directory, RedirectStandardOutput = true }
+            new ProcessStartInfo("sh", ["-ec", script])
+            {
+                WorkingDirectory = directory,
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
         )!;
         string output = await shell.StandardOutput.ReadToEndAsync(Token);
         await shell.WaitForExitAsync(Token);
