@@ -175,7 +175,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <inheritdoc/>
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
     {
-        using TreeImage image = Capture();
+        using TreeImage image = OpenImage();
         return ValueTask.FromResult(PageQuery.Answer(image, query));
     }
 
@@ -223,14 +223,14 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     internal Task WaitForTreeAsync(CancellationToken cancellation) => _hasTree.Task.WaitAsync(cancellation);
 
     /// <summary>Captures the whole tree.</summary>
-    internal IFrozenTree Freeze() => Capture();
+    internal IFrozenTree Freeze() => OpenImage();
 
     /// <summary>Captures the databases, to create the application's files from.</summary>
-    internal PageSource OpenSource() => new(Capture());
+    internal PageSource OpenSource() => new(OpenImage());
 
     private TreeReplica OpenTree() => new(_disk!, options, _space, failure => _halt(failure));
 
-    private TreeImage Capture()
+    private TreeImage OpenImage()
     {
         lock (_gate)
         {
@@ -291,7 +291,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
                 return null;
             }
 
-            using TreeImage image = machine.Capture();
+            using TreeImage image = machine.OpenImage();
             return image.Open(path);
         }
     }

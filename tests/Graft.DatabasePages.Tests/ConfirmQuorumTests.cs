@@ -19,15 +19,15 @@ public sealed class ConfirmQuorumTests
             await world.World.DelayAsync(Timeout);
 
             await Assert.ThrowsAsync<ReadFailedException>(async () =>
-                await leader.WaitAsync(default, Timeout, default)
+                await leader.WaitAsync(default, Timeout, CancellationToken.None)
             );
-            await leader.ConfirmQuorumAsync(Timeout, default);
+            await leader.ConfirmQuorumAsync(Timeout, CancellationToken.None);
 
             gate.SetResult();
             await write;
             world.Silence("a");
             await Assert.ThrowsAsync<ReadFailedException>(async () =>
-                await leader.ConfirmQuorumAsync(Timeout, default)
+                await leader.ConfirmQuorumAsync(Timeout, CancellationToken.None)
             );
         });
 
@@ -42,7 +42,7 @@ public sealed class ConfirmQuorumTests
             await world.World.DelayAsync(Timeout);
 
             ReadFailedException failure = await Assert.ThrowsAsync<ReadFailedException>(async () =>
-                await follower.ConfirmQuorumAsync(Timeout, default)
+                await follower.ConfirmQuorumAsync(Timeout, CancellationToken.None)
             );
 
             Assert.Equal(RejectReason.ApplyHalted, failure.Reason);

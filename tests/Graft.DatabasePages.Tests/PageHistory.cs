@@ -25,7 +25,6 @@ internal sealed class PageHistory
     private readonly TreeModel _tree;
     private readonly List<ImmutableSortedDictionary<string, ModelEntry>> _trees = [];
     private readonly bool _willSwitch;
-    private bool _hasSwitched;
     private ulong _run;
     private bool _hasRunEnded = true;
     private ulong _number;
@@ -37,14 +36,15 @@ internal sealed class PageHistory
     {
         (_random, _tree, _willSwitch) = (random, new TreeModel(random), switchAt != int.MaxValue);
         _trees.Add(_tree.Entries);
+        bool hasSwitched = false;
         while (_log.Count < length)
         {
-            if (_log.Count >= switchAt && (!_hasSwitched || random.Chance(5)))
+            if (_log.Count >= switchAt && (!hasSwitched || random.Chance(5)))
             {
-                _hasSwitched = true;
+                hasSwitched = true;
                 Add(PageCommand.Switch.ToArray(), PageVerdict.Done);
             }
-            else if (_hasSwitched && !_hasRunEnded && random.Chance(500))
+            else if (hasSwitched && !_hasRunEnded && random.Chance(500))
             {
                 (byte[] command, bool isRefused) = _tree.DrawBatch(_run, Next);
                 Add(command, isRefused ? PageVerdict.OperationRefused : PageVerdict.Done);

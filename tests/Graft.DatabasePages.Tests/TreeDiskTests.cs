@@ -1,7 +1,6 @@
 using Graft.Consensus;
 using Graft.Pages;
 using Graft.Simulation.Disks;
-using Graft.Storage;
 using Graft.Tests.Support;
 
 namespace Graft.DatabasePages.Tests;
