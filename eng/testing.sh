@@ -136,7 +136,8 @@ precompile() {
   # shellcheck disable=SC2012
   ls -S $cli_output | while read -r name; do
     case $name in
-      AWSSDK.* | Google.* | Grpc.* | OpenTelemetry* | YamlDotNet.* | Yarp.*) ;; # Few tests use these.
+      # Few tests use these.
+      AWSSDK.* | Google.* | Grpc.* | OpenTelemetry* | System.Numerics.* | YamlDotNet.* | Yarp.*) ;;
       *.dll) echo "$name" ;;
     esac
   done | xargs -P "$(core_count)" -I {} \

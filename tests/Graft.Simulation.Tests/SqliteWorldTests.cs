@@ -138,7 +138,7 @@ public sealed class SqliteWorldTests
     [Fact]
     public void A_finished_run_is_garbage_collected()
     {
-        WeakReference trace = RunTraced(742, 3780);
+        WeakReference trace = RunTraced(TestTier.Size<ulong[]>(quick: [742], all: [742, 3780]));
 
         GC.Collect();
 

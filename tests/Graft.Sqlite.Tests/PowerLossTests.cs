@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Simulation.Disks;
+using Graft.Testing;
 
 namespace Graft.Sqlite.Tests;
 
@@ -25,11 +26,10 @@ public sealed class PowerLossTests
         "INSERT INTO t(a) VALUES (1), (1)",
     ];
 
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 1, all: 4);
+
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
+    [MemberData(nameof(Seeds))]
     public async Task AfterALossOfPowerAtAnyCallTheLogBringsTheStateBackAsync(ulong seed)
     {
         var random = new SeededRandom(seed);
