@@ -20,7 +20,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private const int Unguarded = DatabasesMax;
 
     // How long opens wait for a call that replaces a database. The call may also fail, and then changes nothing.
-    private const int ReplaceMilliseconds = 200;
+    private const int ReplaceMilliseconds = 2000;
 
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
@@ -189,6 +189,19 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             return false;
         }
 
+        // A named file that isn't promoted yet must not be promoted just before the call replaces it.
+        foreach (DatabasePath? database in _databases)
+        {
+            if (
+                database is { Guard: null }
+                && database.IsAtOrBelow(realPath)
+                && DatabasePath.Examine(database.Real).Stamp is { Length: > 0 } stamp
+            )
+            {
+                _released.Add((database.Real, stamp, Now + ReplaceMilliseconds));
+            }
+        }
+
         affected?.ForEach(Release);
         return true;
     }
@@ -242,7 +255,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
             // A little less than the loop's interval, so that no round is skipped.
             database.PollAt = now + IdleMilliseconds - (2 * SoonMilliseconds);
-            if (database.Guard is null)
+            if (database.Guard is null && !IsBeingReplaced(database.Real))
             {
                 PromoteIfComplete(database, mustBeStable: true);
             }
