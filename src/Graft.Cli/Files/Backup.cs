@@ -34,6 +34,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// </param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="name">The database to back up, for a <c>graft run</c> application.</param>
+    /// <param name="onCorrupt">If set, an application's corrupt database is kept, and its name is passed here.</param>
     internal static async Task<Backup> FetchAsync(
         Invocation run,
         Connection connection,
@@ -41,7 +42,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         bool replaces,
         bool isStale,
         CancellationToken cancellation,
-        string? name = null
+        string? name = null,
+        Action<string>? onCorrupt = null
     )
     {
         ThrowIfExists(path, replaces);
@@ -58,7 +60,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 cancellation
             );
             LocalDatabase database = isExternal
-                ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path)
+                ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
             File.Move(partial, path, replaces);
 

@@ -81,8 +81,14 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// <param name="path">The file.</param>
     /// <param name="library">See <see cref="Invocation.SqliteLibrary"/>.</param>
     /// <param name="name">The name of the database in errors.</param>
+    /// <param name="onCorrupt">If set, corruption is no error, and the name is passed here instead.</param>
     /// <exception cref="FailureException">The file is corrupt or is not a database.</exception>
-    internal static LocalDatabase CheckExternal(string path, string? library, string name)
+    internal static LocalDatabase CheckExternal(
+        string path,
+        string? library,
+        string name,
+        Action<string>? onCorrupt = null
+    )
     {
         long bytes = new FileInfo(path).Length;
         string? whyUnchecked;
@@ -90,9 +96,15 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         {
             if (ExternalFile.FindFault(path, library, out whyUnchecked) is { } fault)
             {
-                throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the database '{name}' is corrupt") { Facts = [fault] }
-                );
+                if (onCorrupt is null)
+                {
+                    throw new FailureException(
+                        new Failure(FailureCode.Refused, $"the database '{name}' is corrupt") { Facts = [fault] }
+                    );
+                }
+
+                onCorrupt(name);
+                return new LocalDatabase(path, bytes, []) { Description = Words.Bytes(bytes) };
             }
         }
         catch (DatabaseFileException unreadable)

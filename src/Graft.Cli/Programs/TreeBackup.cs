@@ -19,7 +19,7 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
     )
     {
         TreeFiles.ThrowIfExists(path, "choose a new directory for each backup");
-        TreeBackup backup = await FetchAsync(run, connection, path, isStale, cancellationToken);
+        TreeBackup backup = await FetchAsync(run, connection, path, isStale, onCorrupt: null, cancellationToken);
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("ApplicationBackup", json =>
                 {
@@ -39,13 +39,15 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
 
     /// <summary>Downloads a backup into a new directory, which appears only when complete and durable.</summary>
     /// <exception cref="FailureException">
-    /// The download failed, or a database is corrupt. In the second case, the directory is kept.
+    /// The download failed, or a database is corrupt and there is no callback. In the second case, the directory is
+    /// kept.
     /// </exception>
     internal static async Task<TreeBackup> FetchAsync(
         Invocation run,
         Connection connection,
         string path,
         bool isStale,
+        Action<string>? onCorrupt,
         CancellationToken cancellationToken
     )
     {
@@ -67,7 +69,7 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
                 path,
                 cancellationToken
             );
-            TreeFiles.CheckDatabases(TreeBundle.Read(bundle), scratch, run.SqliteLibrary, cancellationToken);
+            TreeFiles.CheckDatabases(TreeBundle.Read(bundle), scratch, run.SqliteLibrary, onCorrupt, cancellationToken);
             return new TreeBackup(totals, http.Node, index ?? 0);
         }
         catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)

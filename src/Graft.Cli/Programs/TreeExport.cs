@@ -17,7 +17,10 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
         );
 
     /// <summary>Writes the selected part of a replay's state. Nothing appears at the path unless complete.</summary>
-    /// <exception cref="FailureException">The state is no valid restore point, or lacks the selection.</exception>
+    /// <exception cref="FailureException">
+    /// The state is no valid restore point, lacks the selection, or has a corrupt database. In the last case, a
+    /// directory is kept.
+    /// </exception>
     internal static async Task<TreeExport> WriteAsync(
         Invocation run,
         IStateMachine machine,
@@ -49,11 +52,31 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
             throw Refused($"this restore point has no directory '{root}'; it contains: {string.Join(", ", roots)}");
         }
 
-        TreeFiles.CheckDatabases(TreeItem.List(tree, top), scratch, run.SqliteLibrary, cancellationToken);
         IEnumerable<TreeItem> items = TreeItem.List(tree, top);
         TreeTotals totals = selection.IsBundle
             ? await TreeFiles.WriteBundleAsync(items, path, cancellationToken)
             : TreeFiles.WriteDirectory(items, selection.Root, scratch, path, cancellationToken);
+        try
+        {
+            TreeFiles.CheckDatabases(
+                TreeItem.List(tree, top),
+                scratch,
+                run.SqliteLibrary,
+                onCorrupt: null,
+                cancellationToken
+            );
+        }
+        catch (FailureException failed) when (!selection.IsBundle)
+        {
+            // One corrupt database must not make the other files unavailable.
+            throw new FailureException(
+                failed.Failure with
+                {
+                    Facts = [.. failed.Failure.Facts, $"'{path}' was written with all files, including that database"],
+                }
+            );
+        }
+
         return new TreeExport(Summarize(path, totals), Name: null, totals);
     }
 

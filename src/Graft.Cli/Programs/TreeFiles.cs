@@ -87,11 +87,12 @@ internal static class TreeFiles
     }
 
     /// <summary>Checks the structure of each database among the items.</summary>
-    /// <exception cref="FailureException">A database is corrupt.</exception>
+    /// <exception cref="FailureException">A database is corrupt, and there is no callback.</exception>
     internal static void CheckDatabases(
         IEnumerable<TreeItem> items,
         ScratchDirectory scratch,
         string? library,
+        Action<string>? onCorrupt,
         CancellationToken cancellationToken
     )
     {
@@ -99,7 +100,7 @@ internal static class TreeFiles
         foreach (TreeItem item in items.Where(static item => item.Kind == TreeEntryKind.Database))
         {
             WriteFile(item, copy, cancellationToken);
-            _ = LocalDatabase.CheckExternal(copy, library, item.Path.ToString());
+            _ = LocalDatabase.CheckExternal(copy, library, item.Path.ToString(), onCorrupt);
             File.Delete(copy);
         }
     }

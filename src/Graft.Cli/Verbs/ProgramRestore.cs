@@ -219,13 +219,16 @@ internal sealed class ProgramRestore(
                         replaces: false,
                         isStale: false,
                         cancellationToken,
-                        name
+                        name,
+                        Warn
                     )
                 )
                     .Database
                     .Summary
                 : TreeFiles.Describe(
-                    (await TreeBackup.FetchAsync(run, connection, safety, isStale: false, cancellationToken)).Totals
+                    (
+                        await TreeBackup.FetchAsync(run, connection, safety, isStale: false, Warn, cancellationToken)
+                    ).Totals
                 );
             run.Inform($"safety copy: {safety}  {summary}");
         }
@@ -239,6 +242,12 @@ internal sealed class ProgramRestore(
                 }
             );
         }
+
+        // Corruption is a reason to restore, so it must not block the restore.
+        void Warn(string corrupt) =>
+            run.Inform(
+                $"the database '{corrupt}' is corrupt; the safety copy contains it, but graft restore rejects it"
+            );
     }
 
     private static async Task<ulong> UploadAsync(

@@ -25,6 +25,8 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
 
     public bool IsIncomplete => Group is not null && WhyIncomplete(machine.Tree) is not null;
 
+    public IReadOnlyList<string> Databases => ListDatabases(machine.Tree);
+
     internal PageStateMachine Machine => machine;
 
     /// <summary>The total size of the application's databases.</summary>

@@ -13,6 +13,9 @@ internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
     /// <summary>Returns the known structural damage of the database, which the archive then has too.</summary>
     internal Func<string?> FindDamage { get; init; } = static () => null;
 
+    /// <summary>Checks the application's databases. Null if the group's snapshots record their own damage.</summary>
+    internal ApplicationCheck? Check { get; init; }
+
     /// <summary>Whether the newest applied state is no valid restore point.</summary>
     internal Func<bool> IsIncomplete { get; init; } = static () => false;
 

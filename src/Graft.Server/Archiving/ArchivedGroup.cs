@@ -10,6 +10,7 @@ internal sealed class ArchivedGroup(
     GraftGroup group,
     Func<ReadOnlyMemory<byte>, bool> changesLibrary,
     Func<string?> findDamage,
+    ApplicationCheck? check,
     TimeProvider time
 ) : IArchivedGroup
 {
@@ -21,7 +22,7 @@ internal sealed class ArchivedGroup(
 
     public bool IsLeader => group.IsLeader;
 
-    public string? Damage => findDamage();
+    public string? Damage => check?.Damage ?? findDamage();
 
     public int BaseRank
     {
@@ -84,6 +85,24 @@ internal sealed class ArchivedGroup(
     public async Task<SnapshotReader?> TakeSnapshotAsync(CancellationToken cancellation)
     {
         await group.TakeSnapshotAsync().WaitAsync(cancellation);
-        return await group.OpenSnapshotAsync();
+        SnapshotReader? snapshot = await group.OpenSnapshotAsync();
+        try
+        {
+            // The check follows the snapshot, so it also covers commits made while the snapshot was being taken.
+            if (check is not null && await check.CheckAsync(cancellation) is { } damage)
+            {
+                throw new ArchiveException(
+                    ArchiveError.Failed,
+                    $"The archive keeps its last intact base snapshot instead. {damage}"
+                );
+            }
+
+            return snapshot;
+        }
+        catch
+        {
+            snapshot?.Dispose();
+            throw;
+        }
     }
 }

@@ -103,7 +103,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             {
                 return _group ??=
                     _node is { } node && Group is { } group
-                        ? new ArchivedGroup(node, group, _data.ChangesLibrary, _data.FindDamage, _time)
+                        ? new ArchivedGroup(node, group, _data.ChangesLibrary, _data.FindDamage, _data.Check, _time)
                         : null;
             }
         }
@@ -160,7 +160,7 @@ internal sealed class NodeArchive : IAsyncDisposable
                 _time
             )
         );
-        _watching = WatchAsync();
+        _watching = _data.Check is { } check ? Task.WhenAll(WatchAsync(), CheckDatabasesAsync(check)) : WatchAsync();
     }
 
     /// <summary>Adds the archive's state to this node's vitals.</summary>
@@ -260,6 +260,26 @@ internal sealed class NodeArchive : IAsyncDisposable
         catch (GraftException)
         {
             // The node is starting or stopping, so the last result stands.
+        }
+    }
+
+    // A separate loop, because checking a large database takes minutes.
+    private async Task CheckDatabasesAsync(ApplicationCheck check)
+    {
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(WatchInterval, _time, _ending.Token);
+                if (Archived is { HasFullData: true } && Group is { } group)
+                {
+                    await check.PollAsync(group.Applied, _ending.Token);
+                }
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The node is stopping.
         }
     }
 

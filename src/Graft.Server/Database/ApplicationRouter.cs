@@ -31,6 +31,29 @@ internal sealed class ApplicationRouter(IApplicationData application) : ICallRou
     internal void Attach(SqliteDatabase own) =>
         _attached = new Attached(own, own.Machine.CreateExternalDatabases(application.Pin));
 
+    /// <summary>
+    /// Checks the structure of the application's databases. Reads pinned states, so commits continue.
+    /// </summary>
+    /// <returns>The first corruption found, or null if there is none.</returns>
+    /// <exception cref="DatabaseFileException">A database could not be read, or the check was interrupted.</exception>
+    internal async Task<string?> FindDamageAsync(CancellationToken cancellationToken)
+    {
+        ExternalDatabases databases = (_attached ?? throw Starting).Databases;
+        using var worker = new SqliteWorker("SQLite check", inline: false);
+        foreach (string name in application.Databases)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            string? fault = null;
+            await worker.RunAsync(() => fault = databases.FindFault(name, cancellationToken));
+            if (fault is not null)
+            {
+                return $"The database '{name}' is corrupt: {fault.ReplaceLineEndings(" ")}";
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Whether the node's own database has tables.</summary>
     /// <inheritdoc cref="SqliteDatabase.QueryAsync" path="/exception"/>
     internal async ValueTask<bool> HasOwnTablesAsync(

@@ -15,6 +15,9 @@ internal interface IApplicationData
     /// <summary>Whether an import or a restore is unfinished, so that the data isn't a consistent state.</summary>
     bool IsIncomplete { get; }
 
+    /// <summary>The paths of the databases in the replicated tree.</summary>
+    IReadOnlyList<string> Databases { get; }
+
     /// <summary>Finds the database that a request refers to.</summary>
     /// <param name="name">A path in the replicated tree or a unique file name. Null for the default database.</param>
     /// <returns>The database's path in the replicated tree.</returns>

@@ -10,6 +10,9 @@ public sealed partial class GraftServer
         seams.Parts.Application is { } application
             ? new ArchivedData(application.GroupId, () => application.Group)
             {
+                Check = seams.Router is { } router
+                    ? new ApplicationCheck(router.FindDamageAsync, LogArchive, TimeProvider.System)
+                    : null,
                 IsIncomplete = () => application.IsIncomplete,
                 HasOtherTables = cancellation =>
                     seams.Router?.HasOwnTablesAsync(ReadConsistency.Local, default, cancellation) ?? new(false),

@@ -52,12 +52,26 @@ internal static class ExternalFile
     /// <param name="whyUnchecked">The reason why this SQLite can't check the file, or null if it was checked.</param>
     /// <returns>The first corruption found, or null if there is none.</returns>
     /// <exception cref="DatabaseFileException">The file could not be read.</exception>
-    internal static string? FindFault(string path, string? library, out string? whyUnchecked)
+    internal static string? FindFault(string path, string? library, out string? whyUnchecked) =>
+        FindFault(() => Open(path, library, OpenFlags.ReadWrite), out whyUnchecked, CancellationToken.None);
+
+    /// <summary>Checks the structure of a database that doesn't change during the check.</summary>
+    /// <param name="open">Opens a connection, which this method closes.</param>
+    /// <param name="whyUnchecked">The reason why this SQLite can't check the file, or null if it was checked.</param>
+    /// <param name="cancellationToken">Interrupts the check.</param>
+    /// <returns>The first corruption found, or null if there is none.</returns>
+    /// <exception cref="DatabaseFileException">The file could not be read, or the check was interrupted.</exception>
+    internal static string? FindFault(
+        Func<SqliteConnection> open,
+        out string? whyUnchecked,
+        CancellationToken cancellationToken
+    )
     {
         whyUnchecked = null;
         try
         {
-            using SqliteConnection connection = Open(path, library, OpenFlags.ReadWrite);
+            using SqliteConnection connection = open();
+            using CancellationTokenRegistration interruption = cancellationToken.Register(connection.Interrupt);
             connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
 
             // A full check compares indexes with their tables, which needs the program's collations and functions.

@@ -40,6 +40,42 @@ internal sealed class ExternalDatabases(
         }
     }
 
+    /// <summary>Checks the structure of a database's newest state. Call on a <see cref="SqliteWorker"/>.</summary>
+    /// <returns>
+    /// The first corruption found. Null if there is none, if the database was deleted, or if this SQLite can't check
+    /// it.
+    /// </returns>
+    /// <exception cref="DatabaseFileException">
+    /// The database could not be read, or the check was interrupted.
+    /// </exception>
+    internal string? FindFault(string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (pin(name) is not { } database)
+            {
+                return null;
+            }
+
+            using var view = new PinnedView(database);
+            using ConnectionFactory files = services.OpenFiles(services.EngineConfig.Current);
+            using ConnectionFactory factory = Over(files, view);
+            string? fault = ExternalFile.FindFault(() => factory.OpenToInspect(PageVfs.Path), out _, cancellationToken);
+            view.ThrowIfFailed();
+            return fault;
+        }
+        catch (Exception exception) when (exception is SqliteException or PageStoreException or ObjectDisposedException)
+        {
+            throw new DatabaseFileException(exception.Message, exception);
+        }
+    }
+
+    private static ConnectionFactory Over(ConnectionFactory files, PinnedView view)
+    {
+        var scratch = new PageScratch(files, new TemporaryBudget(long.MaxValue, space: null));
+        return files.Over(new PageVfs(files, view, () => new RollbackJournal(scratch, JournalMemoryBytes)));
+    }
+
     private QueryService CreateService(string name) =>
         services.Queries.With(
             new ReaderPool(
@@ -62,10 +98,7 @@ internal sealed class ExternalDatabases(
 
             // The connections keep both factories alive.
             using ConnectionFactory files = services.OpenFiles(engine);
-            var scratch = new PageScratch(files, new TemporaryBudget(long.MaxValue, space: null));
-            using ConnectionFactory factory = files.Over(
-                new PageVfs(files, view, () => new RollbackJournal(scratch, JournalMemoryBytes))
-            );
+            using ConnectionFactory factory = Over(files, view);
             SqliteConnection connection = factory.OpenReader(PageVfs.Path);
             if (engine.Rules.HasLocalTime && timeZone() is { } zone)
             {

@@ -231,20 +231,17 @@ public sealed class ApplicationRestoreTests
             "shop.db",
             "data"
         );
-        byte[] whole = await File.ReadAllBytesAsync(node.WriteDatabase("in/shop.db", Shop), Token);
-        node.WriteFile("in/data/file", "new");
-        await node.RestoreAsync(node.PathOf("in"));
-        byte[] page = new byte[4096];
-        await node.MaintainAsync(
-            async (run, _) =>
-                Assert.Equal(
-                    PageOutcome.Done,
-                    await run.Begin("shop.db", number: 1, page.Length, 2)
-                        .SendAsync(new uint[] { 1, 2 }, (byte[])[.. whole[..4096], .. page], true)
-                ),
-            Token
-        );
+        await RestoreShopAsync(node);
         await node.RunAsync("archive", "snapshot");
+        await CorruptShopAsync(node);
+
+        // Wait until the corrupt page has reached the archive.
+        TestTerminal verify;
+        do
+        {
+            verify = new TestTerminal();
+            await verify.RunAsync("archive", "verify", archive);
+        } while (!verify.Talk.Contains("'shop.db' is corrupt", StringComparison.Ordinal));
 
         TestTerminal backup = await node.RunAsync(FailureCode.Refused, "backup", "--all", node.PathOf("out"));
         TestTerminal restore = await node.RunAsync(
@@ -255,6 +252,104 @@ public sealed class ApplicationRestoreTests
         Assert.Contains("'shop.db' is corrupt", backup.Talk, StringComparison.Ordinal);
         Assert.Contains("'shop.db' is corrupt", restore.Talk, StringComparison.Ordinal);
         Assert.True(File.Exists(node.PathOf("out/data/file")));
+
+        TestTerminal copy = await node.RunAsync(FailureCode.Refused, "restore", archive, "--to", node.PathOf("copy"));
+
+        Assert.Contains("'shop.db' is corrupt", copy.Talk, StringComparison.Ordinal);
+        Assert.Equal("new", await File.ReadAllTextAsync(node.PathOf("copy/data/file"), Token));
+    }
+
+    [Theory]
+    [Trait("Tier", "All")]
+    [InlineData("in", "saved/shop.db")]
+    [InlineData("in/shop.db", "saved")]
+    public async Task A_corrupt_database_is_saved_with_a_warning_and_replaced(string source, string saved)
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "data");
+        await RestoreShopAsync(node);
+        await CorruptShopAsync(node);
+
+        TestTerminal restore = await node.RunAsync([
+            "restore",
+            node.PathOf(source),
+            "--yes",
+            "--safety-copy",
+            node.PathOf("saved"),
+        ]);
+
+        Assert.Contains("'shop.db' is corrupt", restore.Talk, StringComparison.Ordinal);
+        Assert.Equal(new byte[4096], (await File.ReadAllBytesAsync(node.PathOf(saved), Token))[4096..]);
+        Assert.Equal("1 2", await node.QueryAsync("SELECT n FROM t"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_corrupt_database_fails_the_archive_and_never_replaces_the_last_intact_base()
+    {
+        using var scratch = new ScratchDirectory();
+        string archive = scratch.CreateDirectory("archive");
+        await using ApplicationServer node = await ApplicationServer.StartAsync(
+            options => options.Archive = archive,
+            "shop.db",
+            "data"
+        );
+        await RestoreShopAsync(node);
+        await node.RunAsync("archive", "snapshot");
+        await CorruptShopAsync(node);
+
+        string refused = await node.SendAsync("/api/v1/archive/snapshots", "");
+
+        Assert.StartsWith("502", refused, StringComparison.Ordinal);
+        Assert.Contains("is corrupt", refused, StringComparison.Ordinal);
+        Assert.Contains("\"restorable\":null", await WaitForAlertAsync(isActive: true), StringComparison.Ordinal);
+        await node.RestoreAsync(node.PathOf("in"));
+        await node.RunAsync("archive", "snapshot");
+        await WaitForAlertAsync(isActive: false);
+
+        async Task<string> WaitForAlertAsync(bool isActive)
+        {
+            string state;
+            do
+            {
+                state = await node.SendAsync("/api/v1/archive?brief");
+            } while (state.Contains("\"trouble\":\"The database is damaged", StringComparison.Ordinal) != isActive);
+
+            // One response reads the verdict before the trouble, so only the next one is consistent.
+            return await node.SendAsync("/api/v1/archive?brief");
+        }
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_unknown_schema_collation_or_module_is_no_damage()
+    {
+        using var scratch = new ScratchDirectory();
+        string archive = scratch.CreateDirectory("archive");
+        string[] changes =
+        [
+            "UPDATE sqlite_master SET sql='CREATE TABLE t(n) FROM 2040' WHERE name='t'",
+            "UPDATE sqlite_master SET sql=replace(sql, 'NOCASE', 'french')",
+            "INSERT INTO sqlite_master VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING unknown(a)')",
+        ];
+        await using ApplicationServer node = await ApplicationServer.StartAsync(
+            options => options.Archive = archive,
+            "0.db",
+            "1.db",
+            "2.db"
+        );
+        foreach ((int number, string change) in changes.Index())
+        {
+            node.WriteDatabase(
+                $"in/{number}.db",
+                $"{Shop} CREATE INDEX i ON t(n COLLATE NOCASE); CREATE TABLE w(k TEXT COLLATE NOCASE PRIMARY KEY) "
+                    + $"WITHOUT ROWID; INSERT INTO w VALUES ('a'), ('B'); PRAGMA writable_schema=ON; {change};"
+            );
+        }
+
+        await node.RestoreAsync(node.PathOf("in"));
+
+        Assert.Equal(3, ProgramData.ListDatabases(node.Tree).Length);
+        await node.RunAsync("archive", "snapshot");
     }
 
     [Theory]
@@ -286,6 +381,29 @@ public sealed class ApplicationRestoreTests
             Assert.Throws<InvalidDataException>(() => TreeBundle.Verify(new MemoryStream(changed)));
             Assert.Throws<InvalidDataException>(() => TreeBundle.Verify(new MemoryStream(whole[..at])));
         }
+    }
+
+    private static async Task RestoreShopAsync(ApplicationServer node)
+    {
+        node.WriteDatabase("in/shop.db", Shop);
+        node.WriteFile("in/data/file", "new");
+        await node.RestoreAsync(node.PathOf("in"));
+    }
+
+    // Commits zeros as the table's page.
+    private static async Task CorruptShopAsync(ApplicationServer node)
+    {
+        byte[] whole = await File.ReadAllBytesAsync(node.PathOf("in/shop.db"), Token);
+        byte[] page = new byte[4096];
+        await node.MaintainAsync(
+            async (run, _) =>
+                Assert.Equal(
+                    PageOutcome.Done,
+                    await run.Begin("shop.db", number: 1, page.Length, 2)
+                        .SendAsync(new uint[] { 1, 2 }, (byte[])[.. whole[..4096], .. page], true)
+                ),
+            Token
+        );
     }
 
     // As in the output of ls -F, a directory ends with a slash and a link with an at sign.
