@@ -18,6 +18,10 @@ internal sealed partial class ChangeTracker
     // The two halves of a rename aren't queued atomically (inotify(7)), so a second half can arrive in a later drain.
     private readonly Dictionary<uint, TreePath> _unpaired = [];
 
+    // The promoted files whose contents the tree doesn't have yet, and when such a file was last released.
+    private readonly HashSet<TreePath> _unsentDatabases = [];
+    private long _unsentReleasedAt;
+
     /// <inheritdoc cref="IFileHints.Add"/>
     internal void AddHint(FileHint hint, int process, TreePath path)
     {
@@ -30,9 +34,19 @@ internal sealed partial class ChangeTracker
                 case FileHint.Promoted when _databases.Add(path):
                     // Makes the database's first commit wait for a round, after which no ordinary version is in flight.
                     Require(path);
+                    if (MayHaveContents(path))
+                    {
+                        _unsentDatabases.Add(path);
+                    }
+
+                    break;
+                case FileHint.Replicated when _unsentDatabases.Remove(path):
+                    // Schedules a round for the deletions that have waited for this database.
+                    _changedSince ??= _context.Time.GetTimestamp();
                     break;
                 case FileHint.Released when _databases.Remove(path):
                     Release(path);
+                    _unsentReleasedAt = _unsentDatabases.Remove(path) ? _sequence : _unsentReleasedAt;
                     break;
                 case var _ when IsIgnored(path, isDirectory: false):
                     break;
@@ -56,6 +70,30 @@ internal sealed partial class ChangeTracker
                     _removals[path] = _context.Time.GetTimestamp();
                     break;
             }
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a round may have skipped a file because it became a database, whose pages the tree doesn't have.
+    /// The file's previous name may then be its only replicated copy.
+    /// </summary>
+    internal bool HasUnsentDatabase(Cut cut)
+    {
+        lock (_gate)
+        {
+            return _unsentReleasedAt > cut.Sequence || _unsentDatabases.Any(MayHaveContents);
+        }
+    }
+
+    private bool MayHaveContents(TreePath database)
+    {
+        try
+        {
+            return _context.Local.Stat(database).Size > 0;
+        }
+        catch (IOException)
+        {
+            return true;
         }
     }
 

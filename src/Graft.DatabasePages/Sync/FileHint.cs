@@ -19,4 +19,7 @@ internal enum FileHint : byte
 
     /// <summary>The database is an ordinary file from now on.</summary>
     Released = 6,
+
+    /// <summary>The tree has the pages of a promoted database. The node adds this hint itself.</summary>
+    Replicated = 7,
 }

@@ -64,7 +64,7 @@ internal sealed class SyncRound
         });
 
         // After a failure, deletions may be what frees the space that the other changes need.
-        bool isCutSent = _failure is null && !_hasLost;
+        bool isCutSent = _failure is null && !_hasLost && !_tracker.HasUnsentDatabase(_cut);
         await TryAsync(() => DeleteAsync(isCutSent));
         if (_failure is null)
         {

@@ -47,6 +47,9 @@ internal sealed class CommitQueue(
     private string? _refusal;
     private bool _hasAuditFailed;
 
+    // Whether no commit has been accepted since the supervisor announced the database.
+    private bool _awaitsFirstCommit;
+
     internal string Name => name;
 
     /// <summary>Called with the reason when a commit is rejected.</summary>
@@ -105,6 +108,7 @@ internal sealed class CommitQueue(
             case SupervisorMessage.Database:
                 var database = DatabaseMessage.Read(message.Body.Span);
                 (_pageSize, _ownership) = (database.PageSize, database.Ownership);
+                _awaitsFirstCommit = true;
                 return SendOwnershipAsync();
             case SupervisorMessage.Dropped:
                 return DropAsync();
@@ -182,6 +186,12 @@ internal sealed class CommitQueue(
         if (refusal is null)
         {
             _observer.Commit(size);
+            if (_awaitsFirstCommit)
+            {
+                _awaitsFirstCommit = false;
+                databases.Hints?.Add(FileHint.Replicated, 0, _path);
+            }
+
             if (!await SendOwnershipAsync())
             {
                 return false;

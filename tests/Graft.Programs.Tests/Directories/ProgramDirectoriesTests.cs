@@ -307,6 +307,37 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         Assert.Equal("written by SQLite", ReadTree("backup.db"));
     }
 
+    [Theory]
+    [InlineData("a.db", "b.db", "b.db")]
+    [InlineData("old/a.db", "new", "new/a.db")]
+    public async Task A_renamed_database_keeps_its_old_name_until_the_new_one_is_replicated(
+        string before,
+        string target,
+        string after
+    )
+    {
+        _first.Write(before, "database");
+        await _first.StartAsync();
+        _first.Hint(FileHint.Promoted, before);
+        await CommitPageAsync($"data/{before}");
+        _first.Hint(FileHint.Replicated, before);
+        await _first.CommitAsync();
+
+        _first.Hint(FileHint.Released, before);
+        Directory.Move(_first[before.Split('/')[0]], _first[target]);
+        _first.Hint(FileHint.Promoted, after);
+        await _first.CommitAsync();
+        bool isKept = IsInTree(before) || IsInTree(after);
+        await CommitPageAsync($"data/{after}");
+        _first.Hint(FileHint.Replicated, after);
+        await _first.CommitAsync();
+
+        Assert.True(isKept, "The tree must have the database under one of its names.");
+        Assert.Equal([TreePath.Of($"data/{after}")], _log.Machine.Tree.ListDatabases());
+
+        bool IsInTree(string path) => _log.Machine.Tree.TryFind(TreePath.Of($"data/{path}"), out _);
+    }
+
     [Fact]
     public async Task A_named_database_keeps_its_pages_when_its_directory_is_added_and_dropped()
     {

@@ -10,7 +10,7 @@ using Graft.Testing;
 namespace Graft.Programs.Tests;
 
 /// <summary>Tests how the node handles the supervisor's messages about databases.</summary>
-public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBarrier, IRunControl
+public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBarrier, IFileHints, IRunControl
 {
     private const string Name = "data/app.db";
     private const int Last = MessageHeader.Yes;
@@ -30,6 +30,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     private readonly Socket _supervisor = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly SeededRandom _random = new(1);
     private readonly List<string> _events = [];
+    private readonly List<FileHint> _hints = [];
     private DirectLog _log = null!;
     private SupervisorLink _link = null!;
     private CommitRouter _router = null!;
@@ -51,7 +52,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         _log = new DirectLog(_machine);
         await _log.WriteAsync(PageCommand.Switch, Cancellation);
         PageRun run = await new PageLog(_log, TimeProvider.System).BeginRunAsync(Cancellation);
-        var databases = new RunDatabases(_machine, [], [], _ => this, _events.Add) { Barrier = this };
+        var databases = new RunDatabases(_machine, [], [], _ => this, _events.Add) { Barrier = this, Hints = this };
         _router = new CommitRouter(run, databases, _link, this, _events.Add);
 
         (_first, _second) = (Transaction.DrawFirstPage(_random, 2), Transaction.DrawPage(_random));
@@ -112,6 +113,22 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     }
 
     [Fact]
+    public async Task A_promoted_database_counts_as_replicated_after_its_first_accepted_commit()
+    {
+        var database = new DatabaseMessage(Transaction.PageSize, new(0x180, 33, 34), Encoding.UTF8.GetBytes(Name));
+        _hints.Clear();
+        _barrierFailure = "The disk is full.";
+
+        await SendAsync(SupervisorMessage.Database, 0, database.Encode());
+        Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last, (1, _first), (2, _second)));
+        FileHint[] afterRefusal = [.. _hints];
+        Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (1, _first), (2, _second)));
+
+        Assert.Equal([FileHint.Promoted], afterRefusal);
+        Assert.Equal([FileHint.Promoted, FileHint.Replicated], _hints);
+    }
+
+    [Fact]
     public async Task An_audit_fails_if_any_part_differs()
     {
         await SendPagesAsync(SupervisorMessage.Audit, 0, (1, Transaction.DrawFirstPage(_random, 2)));
@@ -135,6 +152,8 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     void ICommitObserver.Discard() { }
 
     ValueTask<string?> IFileBarrier.WaitAsync(CancellationToken cancellation) => ValueTask.FromResult(_barrierFailure);
+
+    void IFileHints.Add(FileHint hint, int process, TreePath path) => _hints.Add(hint);
 
     void IRunControl.Foreign(string path, string reason) => _events.Add($"foreign {path}: {reason}");
 
