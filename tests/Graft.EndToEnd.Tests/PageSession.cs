@@ -155,7 +155,8 @@ internal sealed partial class PageSession : IDisposable
     /// <summary>
     /// Whether the actual output matches the expected output, ignoring values that vary between runs.
     /// </summary>
-    internal static bool IsLike(string shown, string real) => Pattern(shown).IsMatch(Mask(real));
+    internal static bool IsLike(string shown, string real) =>
+        Pattern(shown).IsMatch(Mask(ProgressLine().Replace(real, "")));
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
 
@@ -321,6 +322,14 @@ internal sealed partial class PageSession : IDisposable
     // Programs that pages use and that a minimal system lacks.
     [GeneratedRegex(@"\b(python3|curl|openssl)(?= )", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex ExternalProgram();
+
+    // A command prints progress after five seconds, so whether such a line appears depends on the machine's speed.
+    [GeneratedRegex(
+        @"^[a-z ]+  \[[#-]+\] +[0-9]+%  .*\n",
+        RegexOptions.ExplicitCapture | RegexOptions.Multiline,
+        matchTimeoutMilliseconds: 10_000
+    )]
+    private static partial Regex ProgressLine();
 
     // The hyphenated form is a directory name.
     [GeneratedRegex(@"127\.0\.0\.1[:-][0-9]+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
