@@ -95,6 +95,20 @@ internal sealed class PathCalls(
         }
     }
 
+    /// <summary>Handles an <c>ftruncate</c> that empties a database in order to replace it.</summary>
+    internal void Overwrite(in Notification call, int database)
+    {
+        byte[] path = Encoding.UTF8.GetBytes(databases.PathOf(database));
+        if (databases.TryRelease(path))
+        {
+            listener.Continue(call.Id);
+        }
+        else
+        {
+            DelayOrRefuse(call, path);
+        }
+    }
+
     internal void Unlink(in Notification call, int directory, ulong path)
     {
         PathOutcome outcome = _path.Resolve(call.Process, directory, path, followsLink: false);
@@ -221,15 +235,23 @@ internal sealed class PathCalls(
         bool isReleased = TryFind(path, 0, out int database, out _)
             ? databases.TryRelease(Encoding.UTF8.GetBytes(databases.PathOf(database)))
             : path.Real.IsEmpty || databases.TryRelease(path.Real);
-        if (!isReleased && databases.IsReleaseDelayed)
+        if (!isReleased)
         {
-            Delayed.Enqueue(call);
-        }
-        else if (!isReleased)
-        {
-            refusals.RefuseReplacement(call, path.Real);
+            DelayOrRefuse(call, path.Real);
         }
 
         return isReleased;
+    }
+
+    private void DelayOrRefuse(in Notification call, ReadOnlySpan<byte> path)
+    {
+        if (databases.IsReleaseDelayed)
+        {
+            Delayed.Enqueue(call);
+        }
+        else
+        {
+            refusals.RefuseReplacement(call, path);
+        }
     }
 }

@@ -252,6 +252,19 @@ internal sealed class ProgramCalls
         }
         else if (TryFind(call, descriptor, out int database, out FileRole role))
         {
+            // SQLite never opens a file write-only. libuv's uv__fs_copyfile does, and then truncates the file.
+            if (
+                length == 0
+                && role == FileRole.Main
+                && _databases.IsPromoted(database)
+                && ProcessFolder.TryReadPosition(call.Process, descriptor, out _, out int flags)
+                && (flags & Linux.WriteOnly) != 0
+            )
+            {
+                _paths.Overwrite(call, database);
+                return;
+            }
+
             _databases.Handle(
                 database,
                 new HeldCall(call.Id, call.Process, FileOperation.Truncate, role, Length: length)

@@ -30,9 +30,13 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     public bool TryOpenWatched(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file)
     {
         // SQLite never opens a file write-only or for appending, but applications do so to make sure that the file
-        // exists. They get a read-only descriptor.
-        bool isWritable = (call.Flags & (AccessMode | Linux.Append)) == Linux.ReadWrite;
-        int flags = (call.Flags & ~(AccessMode | Linux.Append)) | (isWritable ? Linux.ReadWrite : 0);
+        // exists. They get a read-only descriptor, unless they may be about to overwrite the main file. O_NONBLOCK
+        // identifies touch, which duplicates its descriptor and so can't use a watched one.
+        bool mayOverwrite =
+            call.Role == FileRole.Main
+            && (call.Flags & (AccessMode | Linux.Append | Linux.DoNotWait)) == Linux.WriteOnly;
+        bool isWritable = mayOverwrite || (call.Flags & (AccessMode | Linux.Append)) == Linux.ReadWrite;
+        int flags = isWritable ? call.Flags : call.Flags & ~(AccessMode | Linux.Append);
         path.CopyTo(_path);
         _path[path.Length] = 0;
         file = default;

@@ -56,7 +56,10 @@ internal static class WatchedDescriptors
     internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>
         HasWriter(process, file, isWatched: false);
 
-    /// <summary>Returns whether any process of the run can write to a file through a watched descriptor.</summary>
+    /// <summary>
+    /// Returns whether any process of the run can read and write a file through a watched descriptor, as a SQLite
+    /// connection does.
+    /// </summary>
     internal static bool IsOpenInRun(FileIdentity file)
     {
         var tree = new ProcessTree();
@@ -79,6 +82,7 @@ internal static class WatchedDescriptors
                 && open.Identity == file
                 && Linux.TryExamine(path, isLink: true, out FileStatus link)
                 && link.IsOwnerWritable
+                && (link.IsOwnerReadable || !isWatched)
             )
             {
                 return true;

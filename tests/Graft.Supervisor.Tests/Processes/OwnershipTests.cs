@@ -33,6 +33,10 @@ public sealed class OwnershipTests : IDisposable
 
     [Theory]
     [InlineData("cp template.db app.db")]
+    [InlineData(
+        "python3 -c \"import os; to = os.open('app.db', os.O_WRONLY | os.O_CREAT); os.ftruncate(to, 0); "
+            + "os.sendfile(to, os.open('template.db', os.O_RDONLY), 0, 99999)\""
+    )]
     [InlineData("rm app.db; cp template.db new.db; mv new.db app.db")]
     [InlineData("mv app.db old.db; python3 sql.py app.db 'pragma page_size=512; create table template(a)'")]
     public void A_closed_database_can_be_replaced(string command)

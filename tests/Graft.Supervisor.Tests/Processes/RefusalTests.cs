@@ -16,6 +16,7 @@ public sealed class RefusalTests : IDisposable
     [InlineData("cp other.db app.db")]
     [InlineData("cp other.db link.db")]
     [InlineData("truncate -s 0 app.db")]
+    [InlineData("python3 -c 'import os; os.ftruncate(os.open(\"app.db\", os.O_WRONLY), 0)'")]
     [InlineData("python3 -c 'open(\"app.db\", \"w\")'")]
     public void An_open_database_can_not_be_replaced_deleted_or_emptied(string command)
     {
