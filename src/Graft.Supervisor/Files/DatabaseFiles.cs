@@ -46,6 +46,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     /// <summary>Called with the old and the new file of a role. The default identity stands for none.</summary>
     internal Action<FileRole, FileIdentity, FileIdentity>? Rebound { get; set; }
 
+    /// <summary>
+    /// Whether files are opened only for reading. Closing a writable descriptor causes <c>IN_CLOSE_WRITE</c>
+    /// (inotify(7)), which the node takes for the application's close.
+    /// </summary>
+    internal bool IsReadOnly { get; init; }
+
     internal FileIdentity Main => _identities[(int)FileRole.Main];
 
     /// <summary>Whether another process holds a lock that only SQLite would take.</summary>
@@ -76,7 +82,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
         // The application's commits to the old WAL would no longer be recognized.
         IsWalLost |= role == FileRole.Wal && IsWalOpen;
-        int file = exists ? OpenFile(path, Linux.ReadWrite) : -1;
+        int file = exists && !IsReadOnly ? OpenFile(path, Linux.ReadWrite) : -1;
         file = exists && file < 0 ? OpenFile(path, 0) : file;
         if (exists && file < 0 && Linux.Error != Linux.NoEntry)
         {

@@ -94,7 +94,7 @@ internal sealed partial class GuardedDatabases
 
     private DatabaseFiles? TryInspect(DatabasePath database)
     {
-        var files = new DatabaseFiles(database.Real, _calls);
+        var files = new DatabaseFiles(database.Real, _calls) { IsReadOnly = true };
         try
         {
             return files.Refresh(FileRole.Main) ? files : null;

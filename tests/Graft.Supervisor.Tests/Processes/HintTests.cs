@@ -58,6 +58,30 @@ public sealed class HintTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    public void A_file_that_might_become_a_database_causes_no_close_event_while_it_is_being_written()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
+            import ctypes, os, select
+            IN_CLOSE_WRITE = 8
+            libc = ctypes.CDLL(None)
+            events = libc.inotify_init()
+            libc.inotify_add_watch(events, b"volume/site", IN_CLOSE_WRITE)
+            upload = os.open("current/upload", os.O_RDWR | os.O_CREAT)
+            os.write(upload, b"first part")
+            print(len(select.select([events], [], [], 0)[0]))
+            os.close(upload)
+            print(len(select.select([events], [], [])[0]))
+            """
+        );
+
+        Assert.Equal((0, "0\n1\n", ""), (node.WaitForExit(), node.Output, node.Errors));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public void No_hint_is_lost_while_the_node_is_not_reading()
     {
         const int Count = 2500;
