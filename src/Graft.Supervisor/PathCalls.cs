@@ -96,10 +96,13 @@ internal sealed class PathCalls(
     }
 
     /// <summary>Handles an <c>ftruncate</c> that empties a database in order to replace it.</summary>
-    internal void Overwrite(in Notification call, int database)
+    /// <param name="call">The call.</param>
+    /// <param name="database">The database.</param>
+    /// <param name="flags">The status flags of the call's descriptor.</param>
+    internal void Overwrite(in Notification call, int database, int flags)
     {
         byte[] path = Encoding.UTF8.GetBytes(databases.PathOf(database));
-        if (databases.TryRelease(path))
+        if (databases.TryRelease(path, ownDescriptors: (flags & Linux.ReadWrite) != 0 ? 1 : 0))
         {
             listener.Continue(call.Id);
         }

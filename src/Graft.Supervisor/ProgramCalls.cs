@@ -252,16 +252,18 @@ internal sealed class ProgramCalls
         }
         else if (TryFind(call, descriptor, out int database, out FileRole role))
         {
-            // SQLite never opens a file write-only. libuv's uv__fs_copyfile does, and then truncates the file.
+            // SQLite empties a main file only under its lock. libuv's uv__fs_copyfile and .NET's FileMode.Create
+            // truncate after the open, instead of passing O_TRUNC.
             if (
                 length == 0
                 && role == FileRole.Main
                 && _databases.IsPromoted(database)
+                && !_databases.IsLocked(database)
                 && ProcessFolder.TryReadPosition(call.Process, descriptor, out _, out int flags)
-                && (flags & Linux.WriteOnly) != 0
+                && (flags & (Linux.WriteOnly | Linux.ReadWrite)) != 0
             )
             {
-                _paths.Overwrite(call, database);
+                _paths.Overwrite(call, database, flags);
                 return;
             }
 

@@ -52,7 +52,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             held,
             node,
             roots,
-            WatchedDescriptors.IsOpenInRun
+            WatchedDescriptors.CountInRun
         );
         _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node);
         _commands = new ExecCommands(_processes, _databases.FindPath);

@@ -37,7 +37,12 @@ internal interface IGuardedDatabases
     /// Stops guarding all databases at or below a path, because the application is about to delete, rename, replace or
     /// truncate the path. Returns true if there are none, and false if one is in use.
     /// </summary>
-    bool TryRelease(ReadOnlySpan<byte> realPath);
+    /// <param name="realPath">The path.</param>
+    /// <param name="ownDescriptors">The number of read-write descriptors that the call itself uses.</param>
+    bool TryRelease(ReadOnlySpan<byte> realPath, int ownDescriptors = 0);
+
+    /// <summary>Returns whether a process holds one of SQLite's locks on a promoted database.</summary>
+    bool IsLocked(int database);
 
     /// <summary>
     /// Returns whether a path belongs to a database that was just released for a call that the kernel hasn't executed

@@ -35,7 +35,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private readonly IHeldCalls _calls;
     private readonly INodeLink _node;
     private readonly RunRoots _roots;
-    private readonly Func<FileIdentity, bool> _isOpenInRun;
+    private readonly Func<FileIdentity, int> _countOpen;
     private readonly bool _isOldNode;
 
     // By position. The named databases come first, and keep their positions while they are ordinary files.
@@ -54,17 +54,17 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     /// <param name="calls">The application's suspended calls.</param>
     /// <param name="node">The connection to the node.</param>
     /// <param name="roots">The replicated directories.</param>
-    /// <param name="isOpenInRun">Returns whether a process of the run has a watched descriptor for a file.</param>
+    /// <param name="countOpen">Counts the run's watched read-write descriptors for a file.</param>
     /// <exception cref="IOException">A named file is not a database, or can't be opened.</exception>
     internal GuardedDatabases(
         GuardOptions options,
         IHeldCalls calls,
         INodeLink node,
         RunRoots roots,
-        Func<FileIdentity, bool> isOpenInRun
+        Func<FileIdentity, int> countOpen
     )
     {
-        (_calls, _node, _roots, _isOpenInRun) = (calls, node, roots, isOpenInRun);
+        (_calls, _node, _roots, _countOpen) = (calls, node, roots, countOpen);
         (_isOldNode, _rules) = (options.Protocol == 1, options.Rules);
         var replicated = options
             .Replicated.Select(static path => PhysicalPath.Resolve(path))
@@ -171,7 +171,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         }
     }
 
-    public bool TryRelease(ReadOnlySpan<byte> realPath)
+    public bool TryRelease(ReadOnlySpan<byte> realPath, int ownDescriptors = 0)
     {
         DatabasePath.Split(realPath, out ReadOnlySpan<byte> main);
         List<DatabasePath>? affected = null;
@@ -184,7 +184,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             }
         }
 
-        if (affected?.TrueForAll(TryPrepareRelease) == false)
+        if (affected?.TrueForAll(database => TryPrepareRelease(database, ownDescriptors)) == false)
         {
             return false;
         }
@@ -285,6 +285,8 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     public void Send() => _databases.ForEach(static database => database?.Guard?.Send());
 
     public bool IsPromoted(int database) => database != Unguarded;
+
+    public bool IsLocked(int database) => _databases[database]!.Files!.IsLockedBySqlite;
 
     public string PathOf(int database) => (database == Unguarded ? _found : _databases[database])!.ToString();
 
@@ -424,11 +426,11 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         return true;
     }
 
-    private bool TryPrepareRelease(DatabasePath database)
+    private bool TryPrepareRelease(DatabasePath database, int ownDescriptors)
     {
         // Rules 1 have no way to replace a database, apart from one that the cluster doesn't have yet.
         DatabaseGuard guard = database.Guard!;
-        if (_isOldNode || (_rules < 2 && guard.IsReplicated) || _isOpenInRun(database.Files!.Main))
+        if (_isOldNode || (_rules < 2 && guard.IsReplicated) || _countOpen(database.Files!.Main) > ownDescriptors)
         {
             return false;
         }

@@ -54,25 +54,26 @@ internal static class WatchedDescriptors
 
     /// <summary>Returns whether a process can write to a file through a descriptor that isn't watched.</summary>
     internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>
-        HasWriter(process, file, isWatched: false);
+        CountWriters(process, file, isWatched: false) > 0;
 
     /// <summary>
-    /// Returns whether any process of the run can read and write a file through a watched descriptor, as a SQLite
-    /// connection does.
+    /// Counts the watched descriptors through which the run's processes can read and write a file, as SQLite
+    /// connections do.
     /// </summary>
-    internal static bool IsOpenInRun(FileIdentity file)
+    internal static int CountInRun(FileIdentity file)
     {
         var tree = new ProcessTree();
         tree.Read();
-        return tree.Processes.Any(process => tree.IsDescendant(process) && HasWriter(process, file, isWatched: true));
+        return tree.Processes.Where(tree.IsDescendant).Sum(process => CountWriters(process, file, isWatched: true));
     }
 
-    private static bool HasWriter(int process, FileIdentity file, bool isWatched)
+    private static int CountWriters(int process, FileIdentity file, bool isWatched)
     {
         Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
         var descriptors = new List<int>();
         ProcessFolder.WritePath(path, process, "/fd"u8);
         ProcessFolder.ReadNumbers(path, descriptors);
+        int count = 0;
         foreach (int descriptor in descriptors)
         {
             ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);
@@ -85,11 +86,11 @@ internal static class WatchedDescriptors
                 && (link.IsOwnerReadable || !isWatched)
             )
             {
-                return true;
+                count++;
             }
         }
 
-        return false;
+        return count;
     }
 
     private static bool IsFree(int process, int descriptor)

@@ -37,6 +37,10 @@ public sealed class OwnershipTests : IDisposable
         "python3 -c \"import os; to = os.open('app.db', os.O_WRONLY | os.O_CREAT); os.ftruncate(to, 0); "
             + "os.sendfile(to, os.open('template.db', os.O_RDONLY), 0, 99999)\""
     )]
+    [InlineData(
+        "python3 -c \"to = open('app.db', 'r+b'); to.truncate(0); to.write(open('template.db', 'rb').read()); "
+            + "to.close()\""
+    )]
     [InlineData("rm app.db; cp template.db new.db; mv new.db app.db")]
     [InlineData("mv app.db old.db; python3 sql.py app.db 'pragma page_size=512; create table template(a)'")]
     public void A_closed_database_can_be_replaced(string command)
@@ -53,6 +57,25 @@ public sealed class OwnershipTests : IDisposable
         Assert.Contains((HintKind.Released, "app.db"), node.Hints);
         Assert.Equal("[('template',)]", _folder.QueryCopy("select name from sqlite_master"));
         _folder.AssertCopied();
+    }
+
+    [Fact]
+    public void A_database_with_an_idle_connection_that_holds_no_lock_cannot_be_emptied()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
+            import sqlite3
+            c = sqlite3.connect("app.db", isolation_level=None)
+            c.execute("create table t as select 1 a")
+            try: open("app.db", "r+b").truncate(0)
+            except OSError as error: print(error.strerror)
+            print(c.execute("select * from t").fetchall())
+            """
+        );
+
+        Assert.Equal((0, "Device or resource busy\n[(1,)]\n"), (node.WaitForExit(), node.Output));
     }
 
     [Fact]
