@@ -21,6 +21,12 @@ public sealed class ApplicationTests
     public Task MediaWiki_keeps_acknowledged_writes_when_its_machine_dies() => AssertNothingLostAsync(new MediaWiki());
 
     [Fact]
+    public Task MediaWiki_installs_itself_and_keeps_its_uploads() => AssertNothingLostAsync(new MediaWikiUploads());
+
+    [Fact]
+    public Task Users_of_an_Identity_site_stay_logged_in() => AssertNothingLostAsync(new IdentitySite());
+
+    [Fact]
     public Task Gitea_keeps_acknowledged_writes_on_failover() => AssertNothingLostAsync(new Gitea());
 
     [Fact]

@@ -6,6 +6,9 @@ internal interface IApplication
     /// <summary>The application's SQLite files, relative to its working directory.</summary>
     string[] Databases { get; }
 
+    /// <summary>The directories to replicate. If there are any, Graft must discover the databases in them.</summary>
+    string[] Directories => [];
+
     /// <summary>Installs the application. Skips the test if the current user lacks the privileges.</summary>
     Task InstallAsync(Installation installation);
 

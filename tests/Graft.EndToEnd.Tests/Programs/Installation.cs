@@ -76,8 +76,8 @@ internal sealed class Installation(CancellationToken cancellation)
         Assert.True(error is null, $"{program} {string.Join(' ', arguments)}: {error}");
     }
 
-    // The folder is cached for later runs. An interrupted installation is redone.
-    private async Task<string> MakeAsync(string name, Func<string, Task> fill)
+    /// <summary>Fills a folder, which is cached for later runs. An interrupted installation is redone.</summary>
+    internal async Task<string> MakeAsync(string name, Func<string, Task> fill)
     {
         string folder = Path.Join(SourceTree.Root, "artifacts", "programs", name);
         string mark = Path.Join(folder, ".made");

@@ -101,7 +101,7 @@ internal sealed class MediaWiki : IApplication
         return answer.GetRawText();
     }
 
-    private static async Task<string> ReadTokenAsync(HttpClient browser, string kind, CancellationToken cancellation)
+    internal static async Task<string> ReadTokenAsync(HttpClient browser, string kind, CancellationToken cancellation)
     {
         JsonElement answer = await AskAsync(browser, $"action=query&meta=tokens&type={kind}", [], cancellation);
         return answer.GetProperty("query").GetProperty("tokens").GetProperty($"{kind}token").GetString()!;
@@ -117,6 +117,18 @@ internal sealed class MediaWiki : IApplication
         using var form = new FormUrlEncodedContent(
             fields.Select(static field => KeyValuePair.Create(field.Name, field.Value))
         );
+        return await PostAsync(browser, question, form, cancellation);
+    }
+
+    /// <summary>Calls the wiki's API.</summary>
+    /// <exception cref="HttpRequestException">The call failed, or its outcome is unknown.</exception>
+    internal static async Task<JsonElement> PostAsync(
+        HttpClient browser,
+        string question,
+        HttpContent? form,
+        CancellationToken cancellation
+    )
+    {
         using HttpResponseMessage answer = await browser.PostAsync(
             new Uri($"api.php?format=json&{question}", UriKind.Relative),
             form,

@@ -25,7 +25,9 @@ internal sealed class ProgramMachines : IAsyncDisposable
                             string.Join(',', nodes),
                             "--data",
                             "data",
-                            .. application.Databases.SelectMany(static file => (string[])["--database", file]),
+                            .. application.Directories.Length > 0
+                                ? application.Directories.Select(static folder => $"--files={folder}")
+                                : application.Databases.Select(static file => $"--database={file}"),
                             "--listen",
                             $"127.0.0.1:{port}={programPort}",
                             "--",
