@@ -24,6 +24,25 @@ public sealed class HelpTopicTests
     }
 
     [Fact]
+    public void Every_released_topic_name_still_opens_a_page()
+    {
+        const string Released = """
+            agreement backups cache compare connect-from-your-language continuous-backup crash-loop
+            database-in-your-app dictionary different-data drill embed-in-your-app environment event-ids exit-codes
+            external-machines failures first-cluster frameworks from-ef-core-sqlite from-microsoft-data-sqlite
+            from-rqlite from-sqlite glossary grpc http-api install keys-and-settings kubernetes leader-election
+            library limits locks metrics monitoring move-a-cluster no-quorum operate-a-cluster options outcomes
+            platforms proof proxy questions quorum-loss reads recovery replace-a-machine rqlite-compatibility
+            same-everywhere schedule security settings slow test-your-state-machine three-machines transactions
+            troubleshooting unchanged-program upgrade when-not work-on-one-node
+            """;
+
+        Assert.All(Released.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries), static name =>
+            Assert.Contains(name, HelpTopics.Names)
+        );
+    }
+
+    [Fact]
     public void No_topic_is_shadowed_by_a_command()
     {
         RootCommand root = GraftTree.Build(new Globals(), new TestTerminal().Terminal);
@@ -122,6 +141,8 @@ public sealed class HelpTopicTests
     [InlineData("../reference/events.md", "event-ids")]
     [InlineData("../library/README.md#packages", "library")]
     [InlineData("../library/reads.md", "library-reads")]
+    [InlineData("../library/embed-in-your-app.md", "embed-in-your-app")]
+    [InlineData("../run/run-files.md", "run-files")]
     [InlineData("../internals/benchmarks.md#failover", "benchmarks")]
     [InlineData("../internals/security.md", null)]
     [InlineData("../../deploy/alerts.yaml", null)]

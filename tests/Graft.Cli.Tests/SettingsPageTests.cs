@@ -63,7 +63,7 @@ public sealed class SettingsPageTests
                 "",
                 "Addresses differ between nodes, but `secret-file`, `fsm`, `sqlite` and `election-timeout` should be",
                 "the same on all nodes. If the election timeouts differ,",
-                "[a lease read](../explanation/reads.md#what-a-lease-is) can miss a write. `foreign-keys` and",
+                "[a lease read](../concepts/reads.md#what-a-lease-is) can miss a write. `foreign-keys` and",
                 "`time-zone` configure a new cluster. In an existing cluster, restart all members with the new value",
                 "of `foreign-keys`, and change the time zone with `graft configuration set`.",
                 "",

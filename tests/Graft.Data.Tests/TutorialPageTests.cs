@@ -9,7 +9,7 @@ using SqliteTransaction = Graft.Data.GraftTransaction;
 
 namespace Graft.Data.Tests;
 
-/// <summary>What docs/tutorials/from-microsoft-data-sqlite.md shows is here to the letter, and runs.</summary>
+/// <summary>What docs/server/from-microsoft-data-sqlite.md shows is here to the letter, and runs.</summary>
 public sealed class TutorialPageTests(SharedServer shared)
 {
     private const string Fence = "```";
@@ -68,7 +68,7 @@ public sealed class TutorialPageTests(SharedServer shared)
     [Fact]
     public void The_page_shows_these_programs()
     {
-        string page = Read("docs/tutorials/from-microsoft-data-sqlite.md");
+        string page = Read("docs/server/from-microsoft-data-sqlite.md");
         string source = Unindent(Read("tests/Graft.Data.Tests/TutorialPageTests.cs"));
 
         string[] shown = [.. page.Split($"{Fence}csharp\n")[1..].Select(static block => block.Split(Fence)[0])];

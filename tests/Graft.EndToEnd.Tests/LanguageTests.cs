@@ -8,7 +8,7 @@ namespace Graft.EndToEnd.Tests;
 [Trait("Tier", "All")]
 public sealed class LanguageTests
 {
-    internal const string Page = "docs/tutorials/connect-from-your-language.md";
+    internal const string Page = "docs/server/connect-from-your-language.md";
 
     [Theory]
     [InlineData("python", "python3")]

@@ -9,7 +9,7 @@ namespace Graft.EndToEnd.Tests;
 /// </remarks>
 public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<PageTests.RunningCluster>
 {
-    internal const string Embedding = "docs/tutorials/embed-in-your-app.md";
+    internal const string Embedding = "docs/library/embed-in-your-app.md";
 
     // Other tests run these pages: most contain programs, and one is about lost machines.
     private static readonly string[] Elsewhere =
@@ -17,16 +17,12 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
         Embedding,
         TutorialTests.Database,
         LanguageTests.Page,
-        "docs/tutorials/test-your-state-machine.md",
+        "docs/library/test-your-state-machine.md",
         "docs/operations/quorum-loss.md",
     ];
 
     // These pages start and stop many nodes, or wait for timeouts, so only ./test --all runs them.
-    private static readonly string[] LongPages =
-    [
-        "docs/tutorials/operate-a-cluster.md",
-        "docs/tutorials/row-changes.md",
-    ];
+    private static readonly string[] LongPages = ["docs/operations/operate-a-cluster.md", "docs/server/row-changes.md"];
 
     public static TheoryData<string> Pages =>
         [

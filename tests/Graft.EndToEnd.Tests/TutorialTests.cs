@@ -9,7 +9,7 @@ namespace Graft.EndToEnd.Tests;
 [Trait("Tier", "All")]
 public sealed partial class TutorialTests
 {
-    internal const string Database = "docs/tutorials/database-in-your-app.md";
+    internal const string Database = "docs/server/database-in-your-app.md";
 
     [Theory]
     [InlineData(PageTests.Embedding)]

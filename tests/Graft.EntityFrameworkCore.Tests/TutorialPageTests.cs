@@ -4,7 +4,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace Graft.EntityFrameworkCore.Tests;
 
-/// <summary>What docs/tutorials/from-ef-core-sqlite.md shows is here to the letter, and runs.</summary>
+/// <summary>What docs/server/from-ef-core-sqlite.md shows is here to the letter, and runs.</summary>
 public sealed class TutorialPageTests
 {
     private const string Fence = "```";
@@ -41,7 +41,7 @@ public sealed class TutorialPageTests
     [Fact]
     public void The_page_shows_these_programs()
     {
-        string page = Read("docs/tutorials/from-ef-core-sqlite.md");
+        string page = Read("docs/server/from-ef-core-sqlite.md");
         string source = Unindent(Read("tests/Graft.EntityFrameworkCore.Tests/TutorialPageTests.cs"));
 
         string[] shown = [.. page.Split($"{Fence}csharp\n")[1..].Select(static block => block.Split(Fence)[0])];

@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace Graft.EntityFrameworkCore.Tests;
 
-/// <summary>Both mappings of <c>float[]</c> in docs/tutorials/vector-search.md can be searched.</summary>
+/// <summary>Both mappings of <c>float[]</c> in docs/server/vector-search.md can be searched.</summary>
 public sealed class VectorTests(SharedServer server)
 {
     [Fact]

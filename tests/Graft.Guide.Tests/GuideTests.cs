@@ -13,8 +13,16 @@ public sealed class GuideTests
 {
     private static readonly string[] SourceFolders = ["tests/Graft.Guide.Tests", "examples/Shards"];
 
+    // The end-to-end tests and the simulator's tests run the code of the tutorials.
+    private static readonly string[] Tutorials = ["embed-in-your-app.md", "test-your-state-machine.md"];
+
     public static TheoryData<string> Pages =>
-        [.. Directory.GetFiles(Path.Join(SourceTree.Root, "docs", "library")).Select(page => Path.GetFileName(page))];
+        [
+            .. Directory
+                .GetFiles(Path.Join(SourceTree.Root, "docs", "library"))
+                .Select(page => Path.GetFileName(page))
+                .Except(Tutorials),
+        ];
 
     [Theory]
     [MemberData(nameof(Pages))]

@@ -62,9 +62,7 @@ public sealed class MachineSimulationTests
     [Fact]
     public void The_tutorial_shows_the_code_that_is_run_here()
     {
-        string page = File.ReadAllText(
-            Path.Combine(SourceTree.Root, "docs", "tutorials", "test-your-state-machine.md")
-        );
+        string page = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "library", "test-your-state-machine.md"));
         string folder = Path.Combine(SourceTree.Root, "tests", "Graft.Simulation.Tests", "Tutorial");
 
         foreach (string file in Directory.GetFiles(folder))

@@ -13,13 +13,18 @@ internal static partial class HelpTopics
     // Search words up to this length must match a whole word. Longer ones match prefixes: "login" finds "logins".
     private const int ShortMax = 3;
 
-    // Alternative topic names, used in error messages or expected by users.
+    // Alternative topic names, used in error messages, expected by users, or left from earlier releases.
     private static readonly Dictionary<string, string> Aliases = new(StringComparer.Ordinal)
     {
         ["recovery"] = "quorum-loss",
         ["no-quorum"] = "quorum-loss",
         ["settings"] = "environment",
+        ["move-a-cluster"] = "replace-a-machine",
+        ["when-not"] = "compare",
     };
+
+    // These pages of the library guide were released as topics without the prefix.
+    private static readonly string[] LibraryTutorials = ["embed-in-your-app", "test-your-state-machine"];
 
     internal static readonly string[] Names =
     [
@@ -92,7 +97,7 @@ internal static partial class HelpTopics
         string name = target.Split('#')[0].Split('/') switch
         {
             [.., Library, "README.md"] => Library,
-            [.., Library, var file] => LibraryPrefix + Stem(file),
+            [.., Library, var file] when !LibraryTutorials.Contains(Stem(file)) => LibraryPrefix + Stem(file),
             [.., "benchmarks.md"] => "benchmarks",
 
             // The other pages under internals/ aren't embedded, and some have the same name as a topic.
@@ -193,7 +198,7 @@ internal static partial class HelpTopics
         string text = reader.ReadToEnd();
 
         // OfLink needs the folder to recognize a link from one page of the library guide to another.
-        return name == Library || IsLibraryPage(name)
+        return name == Library || IsLibraryPage(name) || LibraryTutorials.Contains(name)
             ? SameFolderLink.Replace(text, $"](../{Library}/${{file}}")
             : text;
     }

@@ -58,7 +58,7 @@ public sealed class TransactionPageTests
             Path.Combine(SourceTree.Root, "tests", "Graft.Sqlite.Tests", "Transactions", "TransactionPageTests.cs")
         );
         string shown = source.Split("// The page begins.\n")[1].Split("        // The page ends.")[0];
-        string page = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "explanation", "transactions.md"));
+        string page = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "server", "transactions.md"));
 
         Assert.Contains(
             shown.Trim().Replace("\n                ", "\n", StringComparison.Ordinal),
