@@ -25,7 +25,10 @@ internal sealed partial class PageSession : IDisposable
 
     // Below the ephemeral port range. Concurrent test runs start at distant offsets.
     private const int PortMin = 12_000;
-    private const int PortCount = 20_000;
+    private const int PortCount = 20_001;
+
+    // graft run --trial also listens on the two ports after the given one.
+    private const int PortStep = 3;
     private static int _lastPort = System.Environment.ProcessId * 997;
 
     private const string Marker = "## the next command of the page: ";
@@ -201,7 +204,7 @@ internal sealed partial class PageSession : IDisposable
         {
             var place = new IPEndPoint(
                 IPAddress.Loopback,
-                PortMin + (int)((uint)Interlocked.Increment(ref _lastPort) % PortCount)
+                PortMin + (int)((uint)Interlocked.Add(ref _lastPort, PortStep) % PortCount)
             );
             try
             {

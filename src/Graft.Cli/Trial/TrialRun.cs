@@ -9,6 +9,8 @@ namespace Graft.Cli;
 /// <summary>Runs an application on three temporary local nodes, for <c>graft run --trial</c>.</summary>
 internal sealed class TrialRun
 {
+    private const int KilledExitCode = 128 + 9;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
 
@@ -19,22 +21,25 @@ internal sealed class TrialRun
     private readonly Lock _output = new();
     private TrialNode? _active;
     private string _status = "";
-    private bool _hasFormed;
+    private bool _hasRun;
 
-    private TrialRun(Invocation run, TrialPlan plan, string root)
+    private TrialRun(Invocation run, TrialPlan plan, string root, Socket[] ports)
     {
         (_plan, _root) = (plan, root);
         string directory = Path.GetFileName(plan.Source) is { Length: > 0 } own and not "graft-data" ? own : "app";
         _nodes =
         [
-            .. FreeAddresses()
-                .Select(
-                    (address, at) =>
-                        new TrialNode($"n{at + 1}", address, root)
-                        {
-                            WorkingDirectory = Path.Join(root, $"n{at + 1}", directory),
-                        }
-                ),
+            .. ports.Select(
+                (port, at) =>
+                    new TrialNode(
+                        $"n{at + 1}",
+                        new NodeAddress("127.0.0.1", ((IPEndPoint)port.LocalEndPoint!).Port),
+                        root
+                    )
+                    {
+                        WorkingDirectory = Path.Join(root, $"n{at + 1}", directory),
+                    }
+            ),
         ];
         _run = new Invocation(run, new SeedList([.. Addresses], "the trial"));
     }
@@ -46,7 +51,8 @@ internal sealed class TrialRun
     internal static async Task<int> RunAsync(Invocation run, TrialPlan plan, CancellationToken cancellation)
     {
         string root = PhysicalPath.Resolve(Directory.CreateTempSubdirectory("graft-trial-").FullName);
-        var trial = new TrialRun(run, plan, root);
+        Socket[] ports = [.. Enumerable.Range(0, TrialPlan.NodeCount).Select(ReservePort)];
+        var trial = new TrialRun(run, plan, root, ports);
         try
         {
             await Task.Run(() => trial.Copy(cancellation), cancellation);
@@ -61,31 +67,20 @@ internal sealed class TrialRun
         finally
         {
             await Task.WhenAll(trial._nodes.Select(static node => node.KillAsync()));
+            Array.ForEach(ports, static port => port.Dispose());
             trial.DeleteCopies();
         }
 
         return 0;
     }
 
-    // Holds all ports at once, so that they differ.
-    private static NodeAddress[] FreeAddresses()
+    // Linux never assigns a bound port to another socket. But a node can still listen on the port, because this socket
+    // doesn't listen, and .NET sets SO_REUSEADDR on both (socket(7)).
+    private static Socket ReservePort(int _)
     {
-        TcpListener[] probes =
-        [
-            .. Enumerable.Range(0, TrialPlan.NodeCount).Select(static _ => new TcpListener(IPAddress.Loopback, 0)),
-        ];
-        try
-        {
-            Array.ForEach(probes, static probe => probe.Start());
-            return
-            [
-                .. probes.Select(static probe => new NodeAddress("127.0.0.1", ((IPEndPoint)probe.LocalEndpoint).Port)),
-            ];
-        }
-        finally
-        {
-            Array.ForEach(probes, static probe => probe.Dispose());
-        }
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return socket;
     }
 
     private void Copy(CancellationToken cancellation)
@@ -192,7 +187,9 @@ internal sealed class TrialRun
 
             await node.KillAsync();
             cancellation.ThrowIfCancellationRequested();
-            if (!_hasFormed)
+
+            // The first start waits for all nodes, so without this one the application would never start.
+            if (!_hasRun && code != KilledExitCode)
             {
                 throw new FailureException(
                     new Failure(FailureCode.Error, $"{node.Name} failed to start")
@@ -210,7 +207,9 @@ internal sealed class TrialRun
     {
         NodeVitals?[] reports = await Task.WhenAll(_nodes.Select(node => QueryAsync(node, cancellation)));
         cancellation.ThrowIfCancellationRequested();
-        _hasFormed |= Array.TrueForAll(reports, static report => report is not null);
+        _hasRun |= Array.Exists(reports, static report =>
+            report?.ProgramState is ProgramState.Up or ProgramState.Failing
+        );
         ProgramVerdict? verdict = ProgramVerdict.Of([.. reports.OfType<NodeVitals>()]);
         _active = Array.Find(_nodes, node => node.Name == verdict?.Active?.Name);
         if (verdict is null || (_active is null && _status.Length == 0))
