@@ -166,6 +166,9 @@ public sealed record NodeVitals
     /// <summary>The size of the changes to replicated directories that aren't in the log yet.</summary>
     internal long? ProgramPendingBytes { get; init; }
 
+    /// <summary>The time since the latest maintenance run began on this machine, or null if there was none.</summary>
+    internal TimeSpan? ProgramMaintainedAgo { get; init; }
+
     /// <summary>Why the application's files can't be replicated, and what to do. Empty if they can.</summary>
     internal string ProgramFileProblem { get; init; } = "";
 
@@ -346,6 +349,7 @@ public sealed record NodeVitals
             ProgramFailures,
             ProgramFailedAgo?.Ticks,
             ProgramPendingBytes,
+            ProgramMaintainedAgo?.Ticks,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -499,6 +503,7 @@ public sealed record NodeVitals
             42 => vitals with { ProgramFailures = number },
             43 => vitals with { ProgramFailedAgo = new TimeSpan(number) },
             44 => vitals with { ProgramPendingBytes = number },
+            45 => vitals with { ProgramMaintainedAgo = new TimeSpan(number) },
             _ => vitals,
         };
 

@@ -22,6 +22,9 @@ internal sealed class ExecRouter(
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    // How long a standby keeps asking a leader that is only slow.
+    private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromSeconds(10);
+
     // A client before version 0.3.0 never answers an offer.
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
@@ -98,6 +101,11 @@ internal sealed class ExecRouter(
                 IsOverdue = TimeProvider.System.GetElapsedTime(began) > WaitMax,
                 IsUnattended = situation.IsDown && !(mayRepair ??= await OfferRepairAsync(caller, cancellation)),
             };
+            if (mayRepair == true && situation.Route is (ExecRoute.Here or ExecRoute.Maintenance))
+            {
+                await RefuseIfPrecededAsync(cancellation);
+            }
+
             switch (situation.Route)
             {
                 case ExecRoute.Here when await commands!.TryRunAsync(caller):
@@ -106,13 +114,27 @@ internal sealed class ExecRouter(
                     RunCommands.Reply(caller, ExecOutcome.Elsewhere, leader);
                     return;
                 case ExecRoute.Maintenance:
-                    await host.RunCommandAsync(caller, cancellation);
+                    await host.RunCommandAsync(caller, RefuseIfPrecededAsync, cancellation);
                     return;
                 case ExecRoute.Refuse:
                     throw new IOException(Explain(situation, leader));
             }
 
             await Task.Delay(PollInterval, cancellation);
+        }
+
+        // A command that was started on all machines at once must not run on one after another.
+        async Task RefuseIfPrecededAsync(CancellationToken token)
+        {
+            TimeSpan waited = TimeProvider.System.GetElapsedTime(began);
+            MachineFiles[] others = await machines.AskOthersAsync(token);
+            if (Array.Find(others, each => each.Vitals?.ProgramMaintainedAgo < waited) is { } first)
+            {
+                throw new IOException(
+                    $"A restore or another command started on {first.Address} while this one was waiting. "
+                        + "Try again if this one is still needed."
+                );
+            }
         }
     }
 
@@ -124,8 +146,17 @@ internal sealed class ExecRouter(
         }
 
         MachineFiles[] others = await machines.AskOthersAsync(cancellation);
-        long failures = health.Failures + others.Sum(static machine => machine.Vitals?.ProgramFailures ?? 0);
         NodeId? leader = pages.Leader;
+
+        // Keep to this leader even if it is replaced meanwhile, because it may have run the same cron job already.
+        long began = TimeProvider.System.GetTimestamp();
+        while (IsSilent() && pages.Leader == leader && TimeProvider.System.GetElapsedTime(began) < LeaderWaitMax)
+        {
+            await Task.Delay(PollInterval, cancellation);
+            others = await machines.AskOthersAsync(cancellation);
+        }
+
+        long failures = health.Failures + others.Sum(static machine => machine.Vitals?.ProgramFailures ?? 0);
         if (leader == self)
         {
             return (new ExecSituation(IsLeader: true, health.State, failures), "");
@@ -137,16 +168,23 @@ internal sealed class ExecRouter(
             new ExecSituation(IsLeader: false, remote, failures)
             {
                 HasLeader = leader is not null,
+                IsLeaderSilent = IsSilent(),
                 HasRun = active?.Vitals?.IsProgramUp == true,
             },
             active?.Address ?? leader?.ToString() ?? "another machine"
         );
+
+        bool IsSilent() =>
+            leader is not null
+            && leader != self
+            && !Array.Exists(others, machine => machine.Node == leader && machine.HasResponded);
     }
 
     private string Explain(ExecSituation situation, string leader) =>
         situation switch
         {
             { HasLeader: false } => "The application is not running, because the cluster has no leader.",
+            { IsLeaderSilent: true } => $"The application may be down, because {leader} doesn't respond.",
             { IsLeader: false, State: ProgramState.Maintenance } =>
                 $"A restore or another command is running on {leader}. Try again when it has finished.",
             { IsLeader: false, State: ProgramState.Waiting } =>

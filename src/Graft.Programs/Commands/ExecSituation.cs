@@ -10,6 +10,11 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
 {
     internal bool HasLeader { get; init; } = true;
 
+    /// <summary>
+    /// Whether the leader is another machine that doesn't respond, and so may not run the command either.
+    /// </summary>
+    internal bool IsLeaderSilent { get; init; }
+
     /// <summary>Whether the leader has a run that accepts commands.</summary>
     internal bool HasRun { get; init; }
 
@@ -31,7 +36,9 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
     internal ExecRoute Route =>
         State switch
         {
-            _ when !IsLeader && (!IsDown || IsUnattended) => HasLeader ? ExecRoute.Skip : ExecRoute.Refuse,
+            _ when !IsLeader && (!IsDown || IsUnattended) => HasLeader && !IsLeaderSilent
+                ? ExecRoute.Skip
+                : ExecRoute.Refuse,
             ProgramState.Waiting => ExecRoute.Refuse,
             ProgramState.Maintenance when !IsLeader || IsUnattended => ExecRoute.Refuse,
             ProgramState.Failing

@@ -23,6 +23,7 @@ internal sealed class ProgramHealth(TimeProvider time)
     private string _failure = "";
     private long? _healthySince;
     private long? _failedAt;
+    private long? _maintainedAt;
     private int _failures;
     private long _restarts;
 
@@ -96,6 +97,7 @@ internal sealed class ProgramHealth(TimeProvider time)
         lock (_gate)
         {
             _isInMaintenance = isInMaintenance;
+            _maintainedAt = isInMaintenance ? time.GetTimestamp() : _maintainedAt;
             _failures = Math.Min(_failures, FailoverPolicy.AttemptsPerMachine);
         }
     }
@@ -155,6 +157,7 @@ internal sealed class ProgramHealth(TimeProvider time)
                 ProgramFailures = _failures,
                 ProgramFailedAgo = _failedAt is { } at ? time.GetElapsedTime(at) : null,
                 ProgramFailure = _failure,
+                ProgramMaintainedAgo = _maintainedAt is { } began ? time.GetElapsedTime(began) : null,
             };
         }
     }

@@ -84,13 +84,17 @@ internal sealed class ProgramHost(
         );
 
     /// <summary>Runs the command of a <c>graft exec</c> process on this machine, without the application.</summary>
+    /// <param name="caller">The connection to that process.</param>
+    /// <param name="check">Called last before the command, when no other machine can run one. Throws to refuse.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="IOException">The command could not be started.</exception>
-    internal Task RunCommandAsync(Socket caller, CancellationToken cancellation) =>
+    internal Task RunCommandAsync(Socket caller, Func<CancellationToken, Task> check, CancellationToken cancellation) =>
         _maintenance.RunAsync(
-            (leading, stop) =>
+            async (leading, stop) =>
             {
+                await check(leading);
                 Log.Tells(logger, "The application stays stopped while graft exec runs a command.");
-                return runner.RunCommandsAsync(caller, leading, stop);
+                await runner.RunCommandsAsync(caller, leading, stop);
             },
             needsFiles: true,
             cancellation

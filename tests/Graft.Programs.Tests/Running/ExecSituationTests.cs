@@ -24,6 +24,9 @@ public sealed class ExecSituationTests
     [InlineData("Starting", 3, "running", "Wait", "Wait")]
     [InlineData("Starting", 3, "running overdue", "Here", "Refuse")]
     [InlineData("Standby", 3, "", "Wait", "Wait")]
+    // Skipping claims that the leader runs the command.
+    [InlineData("Standby", 0, "silent", "Wait", "Refuse")]
+    [InlineData("Standby", 3, "quiet silent", "Wait", "Refuse")]
     public void A_command_is_routed_by_the_leaders_state(
         string state,
         int failures,
@@ -40,6 +43,7 @@ public sealed class ExecSituationTests
         };
 
         Assert.Equal(onLeader, situation.Route.ToString());
-        Assert.Equal(onStandby, (situation with { IsLeader = false }).Route.ToString());
+        bool isSilent = facts.Contains("silent", StringComparison.Ordinal);
+        Assert.Equal(onStandby, (situation with { IsLeader = false, IsLeaderSilent = isSilent }).Route.ToString());
     }
 }
