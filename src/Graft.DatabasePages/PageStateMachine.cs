@@ -122,6 +122,11 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
                 replica is LegacyReplica legacy && PageCommand.IsSwitch(batch[i].Span)
                     ? await SwitchAsync(legacy, batch.At(i).Index)
                     : replica.Apply(batch[i], batch.At(i).Index);
+
+            // The databases of the previous format were complete before the switch.
+            ((_successor ?? Replica) as TreeReplica)?.RecordCompletion(
+                replica is TreeReplica ? batch.At(i).Time : DateTimeOffset.UnixEpoch
+            );
             batch.Answer(i, result.Encode());
         }
     }

@@ -229,6 +229,10 @@ public sealed class TreeTests : IAsyncDisposable
     public async Task Deleting_everything_leaves_the_bytes_of_an_empty_tree()
     {
         await StartAsync();
+
+        // The header permanently records when the tree first had a root.
+        await PutAsync(["r/"]);
+        await SendAsync(static batch => batch.TryAddDelete(TreePath.Of("r")));
         UInt128 empty = await DigestAsync();
         await PutAsync(["r/", .. Enumerable.Range(0, 600).Select(static number => $"r/{number}")]);
         await CommitAsync("r/app.db", 5);

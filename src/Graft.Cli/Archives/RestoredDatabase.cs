@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Programs;
 
 namespace Graft.Cli;
 
@@ -45,7 +46,13 @@ internal sealed record RestoredDatabase(
         return await ArchiveFailure.CatchAsync(archive, async () =>
         {
             GroupSource source = await input.FindAsync(run, archive, cancellation);
-            if (
+            if (selection is { Database: DatabaseNames.Own })
+            {
+                source = selection.IsBundle
+                    ? throw Failure.Usage($"--database {DatabaseNames.Own} requires --to")
+                    : new GroupSource(archive.Store, archive.Keys, source.Cluster, GraftNode.DefaultGroup);
+            }
+            else if (
                 source.Group == GraftNode.DefaultGroup
                 && selection?.Flag is { } flag
                 && (selection.Root is not null || !selection.IsBundle)

@@ -12,6 +12,9 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     // The caller already has the leader's response, so wait only briefly for the other members.
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The members that are up, and without whose reports the cluster's health is unknown.</summary>
+    internal IReadOnlyList<MemberView> Unreported { get; init; } = [];
+
     /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>
@@ -65,56 +68,141 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         return null;
     }
 
-    // Use plain loops and avoid generics over value types: code that isn't precompiled is JIT-compiled on every status
-    // command.
+    /// <summary>Queries the members that are up.</summary>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="view">The leader's view of the members.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <param name="isThorough">
+    /// Whether every member gets the command's full timeout, and <see cref="Unreported"/> is determined.
+    /// </param>
     internal static async Task<MemberHealth> QueryAsync(
         Invocation run,
         MembersView view,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        bool isThorough = false
     )
     {
-        var queries = new List<Task<Row?>>();
+        // Use plain loops and avoid generics over value types: code that isn't precompiled is JIT-compiled on every
+        // status command.
+        var up = new List<MemberView>();
         foreach (MemberView member in view.Members)
         {
             if (ClusterHealth.IsUp(view, member) && member.Address.Length > 0)
             {
-                queries.Add(QueryAsync(run, member, cancellation));
+                up.Add(member);
             }
         }
 
         var rows = new List<Row>();
-        foreach (Task<Row?> query in queries)
+        List<MemberView> missing = await CollectAsync(run, up, QueryTimeout, rows, cancellation);
+        return missing.Count == 0
+            ? new MemberHealth(rows)
+            : await RetryAsync(run, view, missing, rows, isThorough, cancellation);
+    }
+
+    // Only the reports tell whether the cluster has an application or an archive, so a missing report is no evidence of
+    // health. But a client behind a firewall or a port forward may be unable to reach a healthy member at all.
+    private static async Task<MemberHealth> RetryAsync(
+        Invocation run,
+        MembersView view,
+        List<MemberView> missing,
+        List<Row> rows,
+        bool isThorough,
+        CancellationToken cancellation
+    )
+    {
+        // The leader has just responded, so it is slow rather than down.
+        List<MemberView> retried = isThorough
+            ? missing
+            : missing.FindAll(member => member.Node == view.Leader && IsAccessible(member));
+        missing = await CollectAsync(run, retried, run.Timeout, rows, cancellation);
+        if (!isThorough || missing.Count == 0)
         {
-            if (await query is { } row)
+            return new MemberHealth(rows);
+        }
+
+        if (rows.Count == 0 && !missing.Exists(IsAccessible))
+        {
+            await AddSeedAsync(run, rows, cancellation);
+            missing.RemoveAll(member => rows.Exists(row => row.Node == member.Node));
+        }
+
+        var health = new MemberHealth(rows);
+        return health with
+        {
+            Unreported =
+                rows.Count == 0 || health.Program is { Active: null } ? missing : missing.FindAll(IsAccessible),
+        };
+
+        bool IsAccessible(MemberView member) =>
+            NodeAddress.Parse(member.Address) is var address
+            && (run.Seeds.Addresses.Contains(address) || run.Lines.Find(address) is not null);
+    }
+
+    // Returns the members that didn't respond. A member that refuses the call, as old versions do, isn't among them.
+    private static async Task<List<MemberView>> CollectAsync(
+        Invocation run,
+        List<MemberView> members,
+        TimeSpan timeout,
+        List<Row> rows,
+        CancellationToken cancellation
+    )
+    {
+        var queries = new List<Task<NodeReport>>();
+        foreach (MemberView member in members)
+        {
+            queries.Add(
+                NodeReport.QueryAsync(
+                    run,
+                    NodeAddress.Parse(member.Address),
+                    timeout,
+                    isMeasured: false,
+                    cancellation,
+                    hasState: !member.Member.IsWitness
+                )
+            );
+        }
+
+        var missing = new List<MemberView>();
+        for (int i = 0; i < members.Count; i++)
+        {
+            try
             {
-                rows.Add(row);
+                rows.Add(new Row(members[i].Node, (await queries[i]).Vitals));
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                if (failed.Failure.Code == FailureCode.Unreachable)
+                {
+                    missing.Add(members[i]);
+                }
             }
         }
 
-        return new MemberHealth(rows);
+        return missing;
     }
 
-    private static async Task<Row?> QueryAsync(Invocation run, MemberView member, CancellationToken cancellation)
+    // Some member responds at a seed address, although none does at its advertised address.
+    private static async Task AddSeedAsync(Invocation run, List<Row> rows, CancellationToken cancellation)
     {
-        try
+        foreach (NodeAddress seed in run.Seeds.Addresses)
         {
-            return new Row(
-                member.Node,
-                (
-                    await NodeReport.QueryAsync(
-                        run,
-                        NodeAddress.Parse(member.Address),
-                        QueryTimeout,
-                        isMeasured: false,
-                        cancellation,
-                        hasState: !member.Member.IsWitness
-                    )
-                ).Vitals
-            );
-        }
-        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
-        {
-            return null;
+            try
+            {
+                NodeReport report = await NodeReport.QueryAsync(
+                    run,
+                    seed,
+                    run.Timeout,
+                    isMeasured: false,
+                    cancellation
+                );
+                rows.Add(new Row(run.Lines.Find(seed)?.Server.Node ?? default, report.Vitals));
+                return;
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                // Try the next seed.
+            }
         }
     }
 

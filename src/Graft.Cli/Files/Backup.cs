@@ -24,6 +24,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// </summary>
     internal bool IsIndexConfirmed { get; private init; }
 
+    /// <summary>Whether the database belongs to an application that also has files or other databases.</summary>
+    internal bool IsPartial { get; private init; }
+
     /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
@@ -52,14 +55,14 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         string partial = NewFile.PartialOf(path);
         try
         {
-            (string hash, ulong? copied, bool isExternal) = await DownloadAsync(
+            (string hash, ulong? copied, string? application) = await DownloadAsync(
                 run,
                 http,
                 partial,
                 AddressOf(isStale, name),
                 cancellation
             );
-            LocalDatabase database = isExternal
+            LocalDatabase database = application is not null
                 ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
             File.Move(partial, path, replaces);
@@ -69,6 +72,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             return new Backup(database with { Path = path }, http.Node, contained, hash)
             {
                 IsIndexConfirmed = copied is not null,
+                IsPartial = application == "partial",
             };
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -153,8 +157,11 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return parameters.Length == 0 ? "db/backup" : $"db/backup?{string.Join('&', parameters)}";
     }
 
-    /// <summary>Downloads a resource into a new file, and reports whether it is an application's database.</summary>
-    internal static async Task<(string Hash, ulong? Index, bool IsExternal)> DownloadAsync(
+    /// <summary>Downloads a resource into a new file.</summary>
+    /// <returns>
+    /// The last item is the <c>X-Graft-Application</c> header, which marks an application's database.
+    /// </returns>
+    internal static async Task<(string Hash, ulong? Index, string? Application)> DownloadAsync(
         Invocation run,
         NodeHttp http,
         string path,
@@ -198,7 +205,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             return (
                 Convert.ToHexStringLower(hash.GetHashAndReset()),
                 NodeHttp.IndexOf(response),
-                response.Headers.Contains("X-Graft-Application")
+                response.Headers.TryGetValues("X-Graft-Application", out IEnumerable<string>? values)
+                    ? values.First()
+                    : null
             );
         }
     }

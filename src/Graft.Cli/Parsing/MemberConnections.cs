@@ -11,6 +11,23 @@ internal sealed class MemberConnections
     private readonly Lock _gate = new();
     private readonly List<CallConnection> _all = [];
 
+    /// <summary>Returns the open connection to a member, or null if there is none.</summary>
+    internal CallConnection? Find(NodeAddress node)
+    {
+        lock (_gate)
+        {
+            foreach (CallConnection open in _all)
+            {
+                if (open.Address == node && open.WhyClosed is null)
+                {
+                    return open;
+                }
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the connection to a member, opening one if needed.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="node">The member's address.</param>
@@ -24,15 +41,9 @@ internal sealed class MemberConnections
         CancellationToken cancellation
     )
     {
-        lock (_gate)
+        if (Find(node) is { } open)
         {
-            foreach (CallConnection open in _all)
-            {
-                if (open.Address == node && open.WhyClosed is null)
-                {
-                    return open;
-                }
-            }
+            return open;
         }
 
         CallConnection connection = await CallConnection.OpenAsync(

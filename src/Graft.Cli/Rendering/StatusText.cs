@@ -106,6 +106,11 @@ internal static class StatusText
             json.WriteString("cluster", cluster.ToString());
             WriteHealth(json, health);
             json.WriteNumber("canLose", health.CanLose);
+            if (vitals.Unreported.Count > 0)
+            {
+                json.WriteNumber("unreportedMembers", vitals.Unreported.Count);
+            }
+
             HealthFormatter.WriteJson(json, view, vitals);
             MembersText.WriteJson(json, view, vitals);
         });

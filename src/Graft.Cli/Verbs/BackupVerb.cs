@@ -87,11 +87,21 @@ internal static class BackupVerb
                         json.WriteString("node", backup.Node.ToString());
                         json.WriteNumber("tables", backup.Database.Tables.Count);
                         json.WriteNumber("rows", backup.Database.Rows);
+                        if (backup.IsPartial)
+                        {
+                            json.WriteBoolean("partial", true);
+                        }
                     }));
             }
             else
             {
                 await run.Terminal.Out.WriteAsync(Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
+            }
+
+            if (backup.IsPartial)
+            {
+                run.Inform("this backup contains one database, without the application's other data");
+                run.Inform($"to back up everything: {run.Terminal.Name} backup --all DIRECTORY");
             }
 
             return 0;

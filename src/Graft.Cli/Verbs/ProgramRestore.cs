@@ -190,7 +190,7 @@ internal sealed class ProgramRestore(
                 source.Totals is null
                     ? "  an earlier restore is unfinished, so the application stays stopped until that "
                         + "one is repeated\n"
-                    : "  an earlier restore is unfinished; this one must replace the same directories\n"
+                    : "  an earlier restore is unfinished; this one must replace the same data\n"
             );
         }
 

@@ -148,8 +148,9 @@ internal static class QueryVerb
                     ResultCode.ReadOnly when await FindApplicationAsync(run, cancellation) is { } application =>
                         error with
                         {
+                            Message = "a query can't modify the database",
                             Facts = error.Facts.Add(
-                                $"graft query is read-only, and the database belongs to {application}"
+                                $"only the application '{PlainText.Of(application)}' and graft exec can write to it"
                             ),
                             Hints = ["graft exec -- sqlite3 FILE \"...\""],
                         },

@@ -50,25 +50,38 @@ internal static class StatusVerb
                 new Connection(run),
                 cancellation
             );
+            bool isCheck = run.Typed.GetValue(check);
             MemberHealth vitals = view is null
                 ? MemberHealth.None
-                : await MemberHealth.QueryAsync(run, view, cancellation);
+                : await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
             ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
             ArchiveVerdict archive = vitals.Archive;
-            bool isCheck = run.Typed.GetValue(check);
             await run.Terminal.ShowAsync(
-                isCheck && !run.IsJson
-                    ? $"{ProgramText.Check(StatusText.Check(health, archive), vitals.Program)}\n"
-                    : Render(run, cluster, view, vitals, seen)
+                isCheck && !run.IsJson ? $"{Summarize(health, vitals)}\n" : Render(run, cluster, view, vitals, seen)
             );
 
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
             bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
-            return health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false } ? 0
+            bool isWell = health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false };
+            return isWell && vitals.Unreported.Count == 0 ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
         });
+    }
+
+    private static string Summarize(ClusterHealth health, MemberHealth vitals)
+    {
+        string line = StatusText.Check(health, vitals.Archive);
+        if (vitals.Unreported.Count == 0)
+        {
+            return ProgramText.Check(line, vitals.Program);
+        }
+
+        // The application may be running on a member that sent no report.
+        line = ProgramText.Check(line, vitals.Program is { Active: null } ? null : vitals.Program);
+        return (line.StartsWith("OK ", StringComparison.Ordinal) ? $"WARNING unknown: {line[3..]}" : line)
+            + $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}";
     }
 
     private static string Render(

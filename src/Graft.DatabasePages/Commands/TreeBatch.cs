@@ -105,6 +105,10 @@ internal sealed class TreeBatch(int commandBytesMax)
     internal bool TryAddRestoring(bool isRestoring) =>
         TryBegin(TreeOperationKind.Restoring, 1) && Put(isRestoring).End();
 
+    /// <summary>Sets <see cref="TreeEntry.IsIncomplete"/> of an existing entry.</summary>
+    internal bool TryAddIncomplete(TreePath path, bool isIncomplete) =>
+        TryBegin(TreeOperationKind.Incomplete, SizeOf(path) + 1) && Put(path).Put(isIncomplete).End();
+
     /// <summary>Encodes the command into a new buffer.</summary>
     internal ReadOnlyMemory<byte> Encode(ulong run)
     {

@@ -92,6 +92,7 @@ internal sealed class TreeBatchReader
             TreeOperationKind.Attributes => WithEntry(operation),
             TreeOperationKind.Discard => operation with { Upload = Number(8) },
             TreeOperationKind.Restoring => operation with { Flag = Number(1) != 0 },
+            TreeOperationKind.Incomplete => operation with { Path = ReadPath(), Flag = Number(1) != 0 },
             _ => null,
         };
         return _isTruncated ? null : read;

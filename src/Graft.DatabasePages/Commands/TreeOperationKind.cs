@@ -12,4 +12,5 @@ internal enum TreeOperationKind : byte
     Attributes = 7,
     Discard = 8,
     Restoring = 9,
+    Incomplete = 10,
 }

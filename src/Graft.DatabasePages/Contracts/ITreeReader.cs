@@ -6,6 +6,11 @@ internal interface ITreeReader
     /// <summary>Whether a restore of the tree has begun and not finished.</summary>
     bool IsRestoring { get; }
 
+    /// <summary>
+    /// The log time at which the tree first had a root and no unfinished import or restore, or null if it hasn't yet.
+    /// </summary>
+    DateTimeOffset? CompleteSince { get; }
+
     /// <summary>The number of directories, files, links and databases.</summary>
     int EntryCount { get; }
 

@@ -9,7 +9,7 @@ namespace Graft.DatabasePages;
 /// Identifies the operation that created the entry or last published its contents. Unique in the tree, and higher for
 /// later operations. Moves, changes of attributes and transactions keep the version.
 /// </param>
-/// <param name="IsIncomplete">Whether this is a directory whose import has not finished.</param>
+/// <param name="IsIncomplete">Whether this is a root whose import or restore has not finished.</param>
 internal readonly record struct TreeEntry(
     int Id,
     TreeEntryKind Kind,

@@ -58,6 +58,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
             TreeOperationKind.Attributes => CheckPath(operation.Path) ?? SetAttributes(operation),
             TreeOperationKind.Delete => CheckPath(operation.Path) ?? Delete(operation.Path),
             TreeOperationKind.Discard => Discard(operation.Upload),
+            TreeOperationKind.Incomplete => CheckPath(operation.Path) ?? SetIncomplete(operation),
             _ => SetRestoring(operation.Flag),
         };
 
@@ -274,6 +275,17 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         }
 
         state.Update(node with { Attributes = operation.Attributes });
+        return null;
+    }
+
+    private string? SetIncomplete(in TreeOperation operation)
+    {
+        if (View.Find(operation.Path) is not { } node)
+        {
+            return $"'{operation.Path}' can't be marked, because it isn't replicated.";
+        }
+
+        state.Update(node with { IsIncomplete = operation.Flag });
         return null;
     }
 

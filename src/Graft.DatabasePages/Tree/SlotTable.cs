@@ -27,7 +27,10 @@ internal sealed class SlotTable(PageStore store)
     /// <param name="visitStaged">Receives each upload and each transaction's parts, without their extents.</param>
     /// <returns>The header.</returns>
     /// <exception cref="InvalidDataException">The file has another format.</exception>
-    internal (LastRun Run, bool IsRestoring) Load(Action<TreeNode> visitNode, Action<StagedEntry> visitStaged)
+    internal (LastRun Run, bool IsRestoring, DateTimeOffset? CompleteSince) Load(
+        Action<TreeNode> visitNode,
+        Action<StagedEntry> visitStaged
+    )
     {
         IPageFile file = store.File(SlotsFile);
         byte[] page = new byte[TreeBatch.BlockBytes];
@@ -41,6 +44,7 @@ internal sealed class SlotTable(PageStore store)
 
         var run = new LastRun(BinaryPrimitives.ReadUInt64LittleEndian(page.AsSpan(12)), page[20] != 0);
         bool isRestoring = page[21] != 0;
+        long completeTicks = BinaryPrimitives.ReadInt64LittleEndian(page.AsSpan(22));
         for (int id = 1; id < file.PageCount * SlotsPerPage; id++)
         {
             if (id % SlotsPerPage == 0)
@@ -65,7 +69,7 @@ internal sealed class SlotTable(PageStore store)
             }
         }
 
-        return (run, isRestoring);
+        return (run, isRestoring, completeTicks == 0 ? null : new DateTimeOffset(completeTicks, TimeSpan.Zero));
     }
 
     /// <summary>Reserves a slot, which the caller must write before the commit.</summary>
@@ -77,13 +81,14 @@ internal sealed class SlotTable(PageStore store)
         _ids.Free(id);
     }
 
-    internal void WriteHeader(LastRun run, bool isRestoring)
+    internal void WriteHeader(TreeView view)
     {
         Span<byte> slot = Clear(0);
         Magic.CopyTo(slot);
         BinaryPrimitives.WriteInt32LittleEndian(slot[8..], Rules);
-        BinaryPrimitives.WriteUInt64LittleEndian(slot[12..], run.Number);
-        (slot[20], slot[21]) = (run.IsUnderWay ? (byte)1 : (byte)0, isRestoring ? (byte)1 : (byte)0);
+        BinaryPrimitives.WriteUInt64LittleEndian(slot[12..], view.Run.Number);
+        (slot[20], slot[21]) = (view.Run.IsUnderWay ? (byte)1 : (byte)0, view.IsRestoring ? (byte)1 : (byte)0);
+        BinaryPrimitives.WriteInt64LittleEndian(slot[22..], view.CompleteSince?.UtcTicks ?? 0);
     }
 
     internal void Write(TreeNode node)

@@ -157,6 +157,16 @@ internal sealed class TreeReplica : IPageReplica
         return result;
     }
 
+    /// <summary>Sets <see cref="ITreeReader.CompleteSince"/> if the last command has completed the tree.</summary>
+    internal void RecordCompletion(DateTimeOffset time)
+    {
+        if (Current.State.View is { CompleteSince: null, IsComplete: true })
+        {
+            Current.State.SetCompleteSince(time > DateTimeOffset.UnixEpoch ? time : DateTimeOffset.UnixEpoch);
+            _needsCommit = true;
+        }
+    }
+
     /// <summary>
     /// Defers the commit of small transactions, so that its write isn't part of their latency, and a page that they all
     /// change is written once.

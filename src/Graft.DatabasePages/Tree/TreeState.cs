@@ -108,13 +108,19 @@ internal sealed class TreeState
         }
 
         View = View with { Run = run };
-        _slots.WriteHeader(run, View.IsRestoring);
+        _slots.WriteHeader(View);
     }
 
     internal void SetRestoring(bool isRestoring)
     {
         View = View with { IsRestoring = isRestoring };
-        _slots.WriteHeader(View.Run, isRestoring);
+        _slots.WriteHeader(View);
+    }
+
+    internal void SetCompleteSince(DateTimeOffset time)
+    {
+        View = View with { CompleteSince = time };
+        _slots.WriteHeader(View);
     }
 
     internal StagedEntry? FindUpload(ulong number) => _uploads.GetValueOrDefault(number);
@@ -255,7 +261,7 @@ internal sealed class TreeState
     {
         Dictionary<int, List<Extent>> owned = Heap.Load();
         List<TreeNode?> nodes = [TreeView.Empty[0]];
-        (LastRun run, bool isRestoring) = _slots.Load(
+        (LastRun run, bool isRestoring, DateTimeOffset? completeSince) = _slots.Load(
             node =>
             {
                 nodes.AddRange(Enumerable.Repeat<TreeNode?>(null, node.Id - nodes.Count));
@@ -296,6 +302,7 @@ internal sealed class TreeState
             Nodes = [.. nodes],
             Run = run,
             IsRestoring = isRestoring,
+            CompleteSince = completeSince,
             EntryCount = entries.Length,
             FileBytes = entries.Sum(static node => node.Size),
         };

@@ -5,6 +5,8 @@ internal abstract class TreeReader : ITreeReader
 {
     public bool IsRestoring => View.IsRestoring;
 
+    public DateTimeOffset? CompleteSince => View.CompleteSince;
+
     public int EntryCount => View.EntryCount;
 
     public long TotalBytes => View.TotalBytes;

@@ -23,6 +23,13 @@ internal sealed record TreeView
     /// <inheritdoc cref="ITreeReader.IsRestoring"/>
     internal bool IsRestoring { get; init; }
 
+    /// <inheritdoc cref="ITreeReader.CompleteSince"/>
+    internal DateTimeOffset? CompleteSince { get; init; }
+
+    /// <summary>Whether the tree has a root, and no unfinished import or restore.</summary>
+    internal bool IsComplete =>
+        EntryCount > 0 && !IsRestoring && !this[0].Children.Values.Any(id => this[id].IsIncomplete);
+
     /// <inheritdoc cref="ITreeReader.EntryCount"/>
     internal int EntryCount { get; init; }
 

@@ -3,6 +3,9 @@ namespace Graft.Programs;
 /// <summary>Resolves the names by which users refer to an application's databases.</summary>
 internal static class DatabaseNames
 {
+    /// <inheritdoc cref="Server.OwnDatabase.Name"/>
+    internal const string Own = Server.OwnDatabase.Name;
+
     private const int ListedMax = 20;
 
     /// <summary>Finds a database by its path in the replicated tree, or by a file name that is unique.</summary>

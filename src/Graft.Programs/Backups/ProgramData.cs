@@ -25,6 +25,10 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
 
     public bool IsIncomplete => Group is not null && WhyIncomplete(machine.Tree) is not null;
 
+    public DateTimeOffset? CompleteSince => machine.Tree.CompleteSince;
+
+    public bool HasSeveralParts => options.Roots.Count > 0 || options.Databases.Count > 1;
+
     public IReadOnlyList<string> Databases => ListDatabases(machine.Tree);
 
     internal PageStateMachine Machine => machine;

@@ -70,7 +70,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
 
     /// <summary>Replaces the roots that a backup contains, and leaves all other roots unchanged.</summary>
     /// <remarks>
-    /// The application can't start from the first change until the last. The directories are marked as incomplete
+    /// The application can't start from the first change until the last. The roots are marked as incomplete
     /// meanwhile, so that an interrupted restore can be finished only by one that replaces all of them.
     /// </remarks>
     /// <param name="items">The backup's items.</param>
@@ -133,11 +133,15 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
 
     private async Task MarkRootsAsync(IReadOnlyDictionary<TreePath, TreeEntryKind> kinds, bool isIncomplete)
     {
-        foreach (TreePath root in kinds.Keys.Where(static path => path.IsRoot))
+        foreach ((TreePath root, TreeEntryKind kind) in kinds.Where(static each => each.Key.IsRoot))
         {
-            if (Tree.TryFind(root, out TreeEntry entry) && entry.Kind == TreeEntryKind.Directory)
+            if (Tree.TryFind(root, out _))
             {
-                await AddAsync(batch => batch.TryAddDirectory(root, entry.Attributes, isIncomplete));
+                await AddAsync(batch => batch.TryAddIncomplete(root, isIncomplete));
+            }
+            else if (kind == TreeEntryKind.Directory)
+            {
+                await AddAsync(batch => batch.TryAddDirectory(root, default, isIncomplete));
             }
         }
     }

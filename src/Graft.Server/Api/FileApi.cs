@@ -52,7 +52,8 @@ internal sealed class FileApi(
             throw new RequestRefusedException(StatusCodes.Status500InternalServerError, "invalid backup format");
         }
 
-        if (application is not null && parameters.Has("vacuum"))
+        IApplicationData? source = FindSource(exchange);
+        if (source is not null && parameters.Has("vacuum"))
         {
             throw new RequestRefusedException(
                 "a backup under graft run is an exact copy of the application's database; omit the vacuum parameter"
@@ -74,13 +75,13 @@ internal sealed class FileApi(
         }
 
         // The copy is made later, so it contains at least these writes. An application's databases have their own log.
-        if (application is null)
+        if (source is null)
         {
             exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
         }
         else
         {
-            exchange.SetHeader("X-Graft-Application", "true");
+            exchange.SetHeader("X-Graft-Application", source.HasSeveralParts ? "partial" : "true");
         }
 
         cluster.SetServedBy(exchange);
@@ -90,7 +91,7 @@ internal sealed class FileApi(
             CultureInfo.InvariantCulture,
             $"attachment; filename=\"graft-{TimeProvider.System.GetUtcNow():yyyy-MM-dd-HHmm}.{ending}\""
         );
-        bool isComplete = !isText;
+        bool isComplete = !isText && application is null;
         if (parameters.Has("compress"))
         {
             await using var packed = new GZipStream(exchange.Response.Body, CompressionLevel.Fastest, leaveOpen: true);
@@ -112,10 +113,10 @@ internal sealed class FileApi(
             {
                 await DumpAsync(exchange, target);
             }
-            else if (application is not null)
+            else if (source is not null)
             {
                 string? name = parameters.Find("database");
-                isComplete = await application.CopyAsync(name, isLocal, target, isBackup: true, exchange.Aborted);
+                isComplete = await source.CopyAsync(name, isLocal, target, isBackup: true, exchange.Aborted);
             }
             else
             {
@@ -131,11 +132,11 @@ internal sealed class FileApi(
     /// </remarks>
     internal async Task DumpAsync(RequestContext exchange)
     {
-        if (application is not null)
+        if (FindSource(exchange) is { } source)
         {
             cluster.SetServedBy(exchange);
             exchange.Response.ContentType = "application/sql";
-            await ApplicationDump.WriteAsync(application, cluster.Options, exchange, [], exchange.Response.Body);
+            await ApplicationDump.WriteAsync(source, cluster.Options, exchange, [], exchange.Response.Body);
             return;
         }
 
@@ -146,6 +147,10 @@ internal sealed class FileApi(
         await database.DumpAsync(exchange.Response.Body, [], exchange.Aborted);
     }
 
+    // Returns null for the server's own database.
+    private IApplicationData? FindSource(RequestContext exchange) =>
+        exchange.Parameters.Find("database") == OwnDatabase.Name ? null : application;
+
     private async Task DumpAsync(RequestContext exchange, Stream target)
     {
         try
@@ -154,13 +159,13 @@ internal sealed class FileApi(
                 ',',
                 StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
             );
-            if (application is null)
+            if (FindSource(exchange) is not { } source)
             {
                 await database.DumpAsync(target, tables, exchange.Aborted);
             }
             else
             {
-                await ApplicationDump.WriteAsync(application, cluster.Options, exchange, tables, target);
+                await ApplicationDump.WriteAsync(source, cluster.Options, exchange, tables, target);
             }
         }
         catch (KeyNotFoundException unknown)

@@ -16,6 +16,9 @@ internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
     /// <summary>Checks the application's databases. Null if the group's snapshots record their own damage.</summary>
     internal ApplicationCheck? Check { get; init; }
 
+    /// <summary>Returns the time before which the log has no valid restore point, or null if there is none.</summary>
+    internal Func<DateTimeOffset?> FindStart { get; init; } = static () => null;
+
     /// <summary>Whether the newest applied state is no valid restore point.</summary>
     internal Func<bool> IsIncomplete { get; init; } = static () => false;
 

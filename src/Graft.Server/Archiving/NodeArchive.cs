@@ -20,7 +20,7 @@ internal sealed class NodeArchive : IAsyncDisposable
 
     private const string OtherTables =
         "The archive contains the application's data, but not the tables that were created through the SQL API. "
-        + "Move those tables to a cluster of graft start, or drop them.";
+        + $"Copy those tables with graft dump --database {OwnDatabase.Name}, and then drop them.";
 
     private readonly ArchiveSettings _settings;
     private readonly ArchivedData _data;
@@ -82,7 +82,7 @@ internal sealed class NodeArchive : IAsyncDisposable
         && Archived is { HasFullData: true } group
         && archiver.FindRestorable(group) is var point
         && point?.Covered >= FindCompleteIndex()
-            ? point
+            ? SkipInvalidStart(point)
             : null;
 
     /// <summary>Whose uploads this node has read back.</summary>
@@ -236,6 +236,19 @@ internal sealed class NodeArchive : IAsyncDisposable
         : !point.HasOwn || _group!.IsOnlyCopy ? ArchiveReadBack.Sufficient
         : point.HasOthers ? ArchiveReadBack.Mixed
         : ArchiveReadBack.Own;
+
+    // A restore can't use the states before the application's first data, or those during the first import.
+    private RestorableState SkipInvalidStart(RestorableState point)
+    {
+        if (_data.FindStart() is not { } start || !(start > point.Since))
+        {
+            return point;
+        }
+
+        // Times are displayed in whole seconds. A later time than that of the last write is a valid restore point.
+        start = DateTimeOffset.FromUnixTimeSeconds(start.ToUnixTimeSeconds() + 1);
+        return point with { Since = start, Until = point.Until < start ? start : point.Until };
+    }
 
     // Returns an index from which the states are valid restore points, or null while the newest state isn't one.
     private LogIndex? FindCompleteIndex()

@@ -1,6 +1,7 @@
 using System.Text;
 using Graft.Consensus;
 using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
@@ -100,14 +101,18 @@ internal sealed class ApplicationRouter(IApplicationData application) : ICallRou
 
     /// <summary>Waits until the database of a read has the requested consistency.</summary>
     /// <param name="name">The database that the request names, or null for the default.</param>
+    /// <param name="user">The account whose permissions apply, or null for a caller that may read everything.</param>
     /// <param name="sql">The statements, in any encoding that contains their text as UTF-8.</param>
     /// <param name="consistency">The read consistency.</param>
     /// <param name="timeout">The timeout of each wait, or zero for the default.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Null if the node's own database must serve the read.</returns>
-    /// <exception cref="RequestRefusedException">There is no such database, or no default.</exception>
+    /// <exception cref="RequestRefusedException">
+    /// There is no such database, or no default, or the user may not read the database.
+    /// </exception>
     internal async ValueTask<(QueryService Queries, QueryResult Fresh)?> RouteAsync(
         string? name,
+        string? user,
         ReadOnlyMemory<byte> sql,
         ReadConsistency consistency,
         TimeSpan timeout,
@@ -125,8 +130,22 @@ internal sealed class ApplicationRouter(IApplicationData application) : ICallRou
             return null;
         }
 
-        QueryResult fresh = await group.WaitAsync(consistency, timeout, cancellationToken);
+        // A permission for one of the node's own tables must not open the application's table of the same name.
         Attached attached = _attached!;
+        if (
+            name is not null
+            && !attached.Own.Machine.Queries.MayReadAll(user)
+            && await HasOwnTablesAsync(ReadConsistency.Local, timeout, cancellationToken)
+        )
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"{user} lacks the permission read, which the application's databases require while the node's own "
+                    + "database has tables"
+            );
+        }
+
+        QueryResult fresh = await group.WaitAsync(consistency, timeout, cancellationToken);
         return name is null && !MayReadTables(sql.Span)
             ? (attached.Own.Machine.Queries, fresh)
             : (attached.Databases[application.Choose(name)], fresh);
@@ -206,11 +225,14 @@ internal sealed class ApplicationRouter(IApplicationData application) : ICallRou
         (QueryService Queries, QueryResult Fresh)? route;
         try
         {
-            route = await RouteAsync(name, query.Items, consistency, timeout, cancellationToken);
+            route = await RouteAsync(name, user, query.Items, consistency, timeout, cancellationToken);
         }
         catch (RequestRefusedException refused)
         {
-            throw new RejectedException(RejectReason.Malformed, refused.Message);
+            throw new RejectedException(
+                refused.Status == StatusCodes.Status403Forbidden ? RejectReason.Unauthorized : RejectReason.Malformed,
+                refused.Message
+            );
         }
 
         return route is not var (queries, fresh)

@@ -15,6 +15,14 @@ internal interface IApplicationData
     /// <summary>Whether an import or a restore is unfinished, so that the data isn't a consistent state.</summary>
     bool IsIncomplete { get; }
 
+    /// <summary>
+    /// The log time of the first consistent state. Null if there is none yet, or if the time is unknown.
+    /// </summary>
+    DateTimeOffset? CompleteSince { get; }
+
+    /// <summary>Whether the application has replicated directories or more than one database.</summary>
+    bool HasSeveralParts { get; }
+
     /// <summary>The paths of the databases in the replicated tree.</summary>
     IReadOnlyList<string> Databases { get; }
 

@@ -63,7 +63,8 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
     {
         ReaderQuery encoded = SqlQueryCodec.ForReader(query);
         if (
-            await router.RouteAsync(name, encoded.Items, consistency, timeout, cancellation) is not var (queries, fresh)
+            await router.RouteAsync(name, query.User, encoded.Items, consistency, timeout, cancellation)
+            is not var (queries, fresh)
         )
         {
             return await own.QueryAsync(query, answerBytesMax, consistency, timeout, cancellation);
@@ -89,7 +90,10 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
     )
     {
         byte[] sql = Encoding.UTF8.GetBytes(statement.Sql);
-        if (await router.RouteAsync(name, sql, ReadConsistency.Linearizable, timeout, cancellation) is not { } route)
+        if (
+            await router.RouteAsync(name, user, sql, ReadConsistency.Linearizable, timeout, cancellation)
+            is not { } route
+        )
         {
             return await own.DescribeAsync(statement, user, asker, timeout, cancellation);
         }
@@ -111,7 +115,14 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
         TimeSpan timeout,
         CancellationToken cancellation
     ) =>
-        await router.RouteAsync(name, SqlQueryCodec.ForReader(query).Items, consistency, timeout, cancellation)
+        await router.RouteAsync(
+            name,
+            query.User,
+            SqlQueryCodec.ForReader(query).Items,
+            consistency,
+            timeout,
+            cancellation
+        )
             is var (queries, fresh)
             ? new SqlStream(queries.StreamAsync(query, cancellation), fresh.Applied)
             : await own.StreamAsync(query, consistency, timeout, cancellation);

@@ -14,6 +14,7 @@ public sealed partial class GraftServer
                     ? new ApplicationCheck(router.FindDamageAsync, LogArchive, TimeProvider.System)
                     : null,
                 IsIncomplete = () => application.IsIncomplete,
+                FindStart = () => application.CompleteSince,
                 HasOtherTables = cancellation =>
                     seams.Router?.HasOwnTablesAsync(ReadConsistency.Local, default, cancellation) ?? new(false),
             }

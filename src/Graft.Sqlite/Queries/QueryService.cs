@@ -29,6 +29,10 @@ internal sealed class QueryService(
     /// <summary>Creates a service for another database, with the same accounts and spill storage.</summary>
     internal QueryService With(ReaderPool pool) => new(() => pool, accounts, static _ => { }, newScratch, time, inline);
 
+    /// <summary>Whether an account may read all tables. Null stands for a caller without restrictions.</summary>
+    internal bool MayReadAll(string? user) =>
+        user is null || accounts.Current.Accounts.GetValueOrDefault(user)?.Rights.MayReadAll == true;
+
     /// <summary>Runs a query.</summary>
     /// <returns>The encoded result.</returns>
     /// <exception cref="SqlFormatException">The query is malformed.</exception>

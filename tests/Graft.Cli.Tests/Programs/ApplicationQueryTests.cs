@@ -196,6 +196,18 @@ public sealed class ApplicationQueryTests
             await node.RunAsync(FailureCode.Auth, ["restore", file, "--yes", "--no-safety-copy", .. ann]);
             Assert.StartsWith("401", await node.SendAsync("/api/v1/program/output"), StringComparison.Ordinal);
             Assert.Equal(1, node.Stops);
+
+            // The permission may have been granted for a table of the node's own database.
+            await node.Server.Database.ExecuteAsync(
+                new SqlRequest([new SqlStatement("CREATE TABLE t AS SELECT 7 n")]),
+                default,
+                Token
+            );
+            string[] named = ["SELECT n FROM t", "--database", "shop.db"];
+            Assert.Equal("7", await node.QueryAsync(["SELECT n FROM t", .. ann]));
+            await node.RunAsync(FailureCode.Auth, ["query", .. named, .. ann]);
+            await node.RunAsync("user", "grant", "ann", "read", "--secret-file", secret);
+            Assert.Equal("ä b", await node.QueryAsync([.. named, .. ann]));
         }
         finally
         {

@@ -206,6 +206,27 @@ public sealed class ApplicationRestoreTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task An_interrupted_restore_is_not_finished_without_its_database()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "data");
+        await RestoreShopAsync(node);
+        node.WriteDatabase("in/shop.db", "CREATE TABLE t AS SELECT 7 n");
+        node.InterruptsAfter = 2;
+        await node.RunAsync(FailureCode.UnknownOutcome, "restore", node.PathOf("in"), "--yes", "--no-safety-copy");
+
+        TestTerminal refused = await node.RunAsync(
+            FailureCode.Error,
+            ["restore", node.PathOf("in/data"), "--files", "data", "--yes"]
+        );
+
+        Assert.Contains("left shop.db incomplete", refused.Talk, StringComparison.Ordinal);
+        await node.RestoreAsync(node.PathOf("in"));
+        Assert.Null(ProgramData.WhyIncomplete(node.Tree));
+        Assert.Equal("7", await node.QueryAsync("SELECT n FROM t"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task A_database_does_not_replace_an_ordinary_file()
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("data");

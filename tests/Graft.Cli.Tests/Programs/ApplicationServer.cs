@@ -26,6 +26,9 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
     /// <summary>The number of log entries after which the next maintenance run loses leadership.</summary>
     internal int? InterruptsAfter { get; set; }
 
+    /// <summary>Changes the node's health report.</summary>
+    internal Func<NodeVitals, NodeVitals> Report { get; set; } = static vitals => vitals;
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Starts a node.</summary>
@@ -57,7 +60,11 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
         };
         configure(options);
         ServerParts parts = ProgramApi.AddTo(
-            new ServerParts { Machines = group => group == ProgramNode.Pages ? node._machine : null },
+            new ServerParts
+            {
+                Machines = group => group == ProgramNode.Pages ? node._machine : null,
+                Vitals = vitals => node.Report(vitals),
+            },
             program,
             new ProgramData(program, node._machine, () => node._pages) { GroupId = ProgramNode.Pages },
             static () => "listening\n",
