@@ -24,6 +24,8 @@ internal sealed class MachineFaults(
     Func<IReadOnlyList<Fault>> others
 )
 {
+    private const string KilledAfterUpload = "machine killed after an upload";
+
     private static readonly TimeSpan LongestAway = TimeSpan.FromSeconds(8);
 
     // A machine has at most one fault at a time, so each fault can repair its own damage.
@@ -32,6 +34,7 @@ internal sealed class MachineFaults(
     private readonly FailingFlushes _flushes = new(findings);
 
     private int _isCut;
+    private bool _hasDrawn;
 
     private IReadOnlyList<Fault> ProgramFaults =>
         [
@@ -42,6 +45,7 @@ internal sealed class MachineFaults(
             new("supervisor killed", (machine, _, _) => KillPartsAsync(machine, ProcessPart.Supervisor)),
             new("supervisor frozen", (machine, own, stop) => FreezeAsync(machine, own, [ProcessPart.Supervisor], stop)),
             new("node and supervisor killed", KillBothAsync),
+            new(KilledAfterUpload, KillAfterUploadAsync) { Victim = FindLeader() },
             .. !network.CanCut
                 ? []
                 : (ReadOnlySpan<Fault>)[new("machine cut off with a frozen supervisor", FreezeAndCutAsync)],
@@ -130,7 +134,11 @@ internal sealed class MachineFaults(
                     ],
         ];
         Fault[] wanted = [.. all.Where(fault => fault.Name.Contains(only, StringComparison.Ordinal))];
-        return wanted.Length > 0 ? wanted[random.Next(0, wanted.Length - 1)] : null;
+
+        // Even the shortest run tests that a commit waits for its upload.
+        Fault? first = _hasDrawn ? null : Array.Find(wanted, static fault => fault.Name == KilledAfterUpload);
+        _hasDrawn = true;
+        return first ?? (wanted.Length > 0 ? wanted[random.Next(0, wanted.Length - 1)] : null);
     }
 
     // Prefer the machine that runs the application, where the most can go wrong.
@@ -138,14 +146,11 @@ internal sealed class MachineFaults(
     {
         int drawn = random.Next(0, machines.Count - 1);
         bool isAny = random.Chance(300);
-        Machine? leader =
-            hasProgram && !isAny
-                ? machines.FirstOrDefault(each =>
-                    each.Find().Any(static process => process.Part == ProcessPart.Program)
-                )
-                : null;
-        return leader ?? machines[drawn];
+        return (hasProgram && !isAny ? FindLeader() : null) ?? machines[drawn];
     }
+
+    private Machine? FindLeader() =>
+        machines.FirstOrDefault(static each => each.Find().Any(static process => process.Part == ProcessPart.Program));
 
     private static Task AwayAsync(SeededRandom random, CancellationToken cancellation) =>
         Task.Delay(random.Next(TimeSpan.Zero, LongestAway), cancellation);
@@ -187,6 +192,27 @@ internal sealed class MachineFaults(
         machine.KillAll();
         await AwayAsync(random, cancellation);
         machine.Start();
+    }
+
+    // An upload that its commit didn't wait for would be replicated a moment later. So the writer itself freezes the
+    // node as soon as the commit returns, and then deletes the request (program.py).
+    private static async Task KillAfterUploadAsync(Machine machine, SeededRandom random, CancellationToken cancellation)
+    {
+        const int LooksMax = 100;
+        string request = Path.Join(machine.Directory, "freeze-after-upload");
+        foreach (MachineProcess node in machine.Find().Where(static each => each.Part == ProcessPart.Node).Take(1))
+        {
+            await File.WriteAllTextAsync(request + ".new", $"{node.Id}", cancellation);
+            File.Move(request + ".new", request);
+        }
+
+        for (int looks = 0; looks < LooksMax && File.Exists(request); looks++)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
+        }
+
+        File.Delete(request);
+        await KillMachineAsync(machine, random, cancellation);
     }
 
     private static async Task FreezeAsync(

@@ -28,6 +28,7 @@ import urllib.parse
 
 DATABASE = "app.db"
 UPLOADS = "uploads"
+FREEZE_REQUEST = "freeze-after-upload"
 JOURNAL_MODE, LOCKING_MODE = os.environ["CHAOS_SQLITE_MODE"].split()
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS entries(writer TEXT, number INTEGER, payload BLOB, PRIMARY KEY(writer, number));
@@ -91,12 +92,21 @@ def upload(writer, number, content):
         os.rename(file.name, path)
 
 
+def freeze_node_if_requested():
+    """Starts the fault "machine killed after an upload". The request contains the node's process ID."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(FREEZE_REQUEST, encoding="utf-8") as request:
+        os.kill(int(request.read()), signal.SIGSTOP)
+        os.unlink(FREEZE_REQUEST)
+
+
 def write(connection, writer, number, size):
     """One transaction over all tables. Every third one refers to a new upload. Now and then it also empties older rows,
     so that pages become free, and deletes older uploads."""
     payload = payload_of(writer, number, size)
     expired = []
-    if number % 3 == 0:
+    # The wait for the lock often gives an early upload time to be replicated in the background.
+    is_late = number % 3 == 0 and random.random() < 0.5
+    if number % 3 == 0 and not is_late:
         upload(writer, number, payload)
     try:
         connection.execute("BEGIN IMMEDIATE")
@@ -121,11 +131,15 @@ def write(connection, writer, number, size):
             "SET last = max(last, excluded.last), count = count + 1, bytes = bytes + excluded.bytes",
             (writer, number, size - freed),
         )
+        if is_late:
+            upload(writer, number, payload)
         connection.execute("COMMIT")
     except sqlite3.Error:
         if connection.in_transaction:
             connection.execute("ROLLBACK")
         raise
+    if is_late:
+        freeze_node_if_requested()
     for (each,) in expired:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(upload_path(writer, each))
