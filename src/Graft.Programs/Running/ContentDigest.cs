@@ -44,8 +44,14 @@ internal static class ContentDigest
     /// If not null, receives the hashes of the main file's pages, in order, with 0 for a page that the WAL supersedes.
     /// </param>
     /// <param name="cancellation">Cancels the computation.</param>
+    /// <param name="visit">Receives the number and contents of each page of the main file, or null.</param>
     /// <returns>Null if the file is missing, isn't a SQLite database, or has a hot rollback journal.</returns>
-    internal static ulong? Compute(string path, List<ulong>? hashes, CancellationToken cancellation)
+    internal static ulong? Compute(
+        string path,
+        List<ulong>? hashes,
+        CancellationToken cancellation,
+        Action<uint, ReadOnlySpan<byte>>? visit = null
+    )
     {
         if (!File.Exists(path) || HasHotJournal(path))
         {
@@ -77,6 +83,7 @@ internal static class ContentDigest
             cancellation.ThrowIfCancellationRequested();
             ulong hash = inWal.ContainsKey(number) ? 0 : HashPage(number, page);
             hashes?.Add(hash);
+            visit?.Invoke(number, page);
             digest = unchecked(digest + hash);
         }
 

@@ -3,12 +3,14 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Graft.DatabasePages;
+using Graft.Pages;
 using Graft.Supervisor;
 
 namespace Graft.Programs;
 
 /// <summary>
-/// The database files that the application opens. They are rebuilt from the replicated pages before each start.
+/// The database files that the application opens. Before each start, they are rebuilt from the replicated pages
+/// unless they already equal those.
 /// </summary>
 /// <remarks>
 /// A file is replaced only if its contents were replicated. Any other file is adopted as the initial contents if the
@@ -242,6 +244,22 @@ internal sealed class ProgramFiles : IDisposable
         File.Delete(path);
     }
 
+    // Returns whether the main file can be used as it is. It must not share its contents with a hard-linked backup, and
+    // this process must be allowed to change its mode.
+    private static bool IsCurrent(ProgramDatabase database, PageSource source, ulong checksum)
+    {
+        string path = database.RealPath;
+        using ITreeContent? replica = source.Tree.Open(TreePath.Of(database.Name));
+        return SupervisorCommand.UnsupportedReason is null
+            && Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus file)
+            && file.LinkCount == 1
+            && (Environment.IsPrivilegedProcess || file.Ownership.User == (uint)Linux.Call(SystemCall.User))
+            && new FileInfo(path + "-wal") is not { Exists: true, Length: > 0 }
+            && replica?.Pages is { } pages
+            && file.Length == (long)pages.PageCount * pages.PageSize
+            && checksum == pages.Checksum;
+    }
+
     private static string DescribeChanged(ProgramDatabase database) =>
         $"{database.RealPath} was modified outside of Graft, and the cluster doesn't have these changes. "
         + "The file will be moved aside when the application starts on this machine. "
@@ -308,11 +326,25 @@ internal sealed class ProgramFiles : IDisposable
     {
         string path = database.RealPath;
         ReplicatedContent content = ContentOf(database);
-        ulong? old = ContentDigest.Compute(path, hashes: null, cancellation);
+        List<ulong> hashes = [];
+        ulong checksum = 0;
+        ulong? old = ContentDigest.Compute(path, hashes, cancellation, (number, page) =>
+            checksum = unchecked(checksum + PageHash.Of(number, page))
+        );
         bool isHalfMoved = SetAsideFiles.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
         FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
+        if (old is { } digest && !mustKeep && IsCurrent(database, source, checksum))
+        {
+            Array.ForEach(ProgramDatabase.SidecarSuffixes, suffix => File.Delete(path + suffix));
+            DatabaseOwnership.Apply(path, ownership);
+            content.Begin(digest, hashes);
+            MarkKnown(database);
+            content.Save();
+            return;
+        }
+
         DatabaseOwnership.CreateDirectory(Path.GetDirectoryName(path)!, ownership);
         if (!mustKeep)
         {

@@ -120,6 +120,16 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         return _current;
     }
 
+    /// <summary>Starts a run with an existing file that equals the replicated pages.</summary>
+    /// <param name="digest">The file's <see cref="ContentDigest"/>.</param>
+    /// <param name="hashes">The hashes of its pages.</param>
+    internal void Begin(ulong digest, IEnumerable<ulong> hashes)
+    {
+        BeginEmpty();
+        _hashes.AddRange(hashes);
+        _previous = _current = digest;
+    }
+
     /// <summary>Replaces the previous run's record with the current run's.</summary>
     internal void Save() => Write(boot.Id);
 

@@ -354,6 +354,27 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_file_is_rebuilt_only_if_it_differs_from_the_replicated_pages()
+    {
+        Prerequisite.RequireLinuxX64();
+        await CommitAsync();
+        ProgramFiles files = Open();
+        Make(files);
+        files.EndRun();
+        File.SetLastWriteTimeUtc(FilePath, DateTime.UnixEpoch);
+        Write(FilePath + "-shm", "left over");
+
+        Assert.Equal([Shop.RealPath], Make(files));
+
+        Assert.Equal((DateTime.UnixEpoch, false), (File.GetLastWriteTimeUtc(FilePath), File.Exists(FilePath + "-shm")));
+        files.EndRun();
+        byte[] newer = await CommitAsync();
+        Make(files);
+        Assert.Equal(newer, ReadBytes(FilePath));
+        Assert.Empty(_told);
+    }
+
+    [Fact]
     public async Task A_missing_database_gets_a_placeholder_in_the_cluster_but_no_file()
     {
         var log = new PageLog(new DirectLog(_machine), TimeProvider.System);
