@@ -55,7 +55,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             WatchedDescriptors.CountInRun
         );
         _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node);
-        _commands = new ExecCommands(_processes, _databases.FindPath);
+        _commands = new ExecCommands(_processes, _databases, node, roots.HasDirectories);
         _openFiles = new OpenFilesWatch(_databases.FindPath, Wake);
         _lease = new LeaseClock(EndWithLease);
     }
@@ -85,7 +85,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             Wait();
             ReadNode();
             PollDatabases();
-            _commands.ReportOutcomes(isLast: false);
+            ReportCommands();
             ReportFindings();
             End();
         }
@@ -120,7 +120,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
     // A majority may have a commit that the application's processes never saw. They continued without that commit, so
     // it must be reverted before the supervisor exits, or it would appear in the next run.
-    private bool IsSettling() => !_isOver && Now < _killAt && _databases.IsUnsettled;
+    private bool IsSettling() => !_isOver && Now < _killAt && (_databases.IsUnsettled || _commands.HasUnreported);
 
     private void Wait()
     {
@@ -181,6 +181,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     break;
                 case NodeMessage.Decision:
                     _databases.Decide(message.Number, isYes);
+                    _commands.Decide(message.Number, isYes);
                     SchedulePoll();
                     break;
                 case NodeMessage.Rules:
@@ -293,6 +294,15 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             _allocated = GC.GetAllocatedBytesForCurrentThread() - _allocated;
             _processes.EndIdle(exitCode);
             ProcessTree.Signal(Linux.Terminate);
+        }
+    }
+
+    private void ReportCommands()
+    {
+        _commands.ReportOutcomes(isLast: false);
+        if (_commands.HasUnreported)
+        {
+            SchedulePoll();
         }
     }
 

@@ -286,6 +286,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     var path = new TreePath(message.Body.ToArray());
                     Databases.Hints?.Add((FileHint)message.Header.Flags, (int)message.Header.Number, path);
                     break;
+                case SupervisorMessage.Barrier:
+                    _ = DecideBarrierAsync(message.Header.Number);
+                    break;
                 case SupervisorMessage.Ended:
                     exitCode = (int)message.Header.Number;
                     break;
@@ -306,6 +309,27 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
 
         return exitCode;
+    }
+
+    // The supervisor reports the success of a graft exec command only after this decision.
+    private async Task DecideBarrierAsync(ulong number)
+    {
+        string? refusal;
+        try
+        {
+            refusal = Databases.Barrier is { } barrier ? await barrier.WaitAsync(_ended.Token) : null;
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or IOException)
+        {
+            refusal = failure.Message;
+        }
+
+        if (refusal is not null)
+        {
+            Log.Warns(_logger, $"The changes of a graft exec command may not be replicated. {refusal}");
+        }
+
+        Link.Decide(number, refusal is null);
     }
 
     private static void CheckVersion(ReadOnlySpan<byte> handshake)

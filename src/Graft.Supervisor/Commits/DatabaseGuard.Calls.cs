@@ -437,7 +437,7 @@ internal sealed partial class DatabaseGuard
             OnCommitted();
             _ledger.Open(_wal.Salt, frame, commit.Header, _pages.TransactionPages);
             _tracker.OnOpened();
-            _calls.Continue(commit.Call);
+            WriteLastPage(commit.Call, frame);
         }
         else if (_calls.IsHeld(commit.Call))
         {
@@ -446,6 +446,39 @@ internal sealed partial class DatabaseGuard
             _reports.Fail(commit.Call);
         }
     }
+
+    // If the application wrote this page, we wouldn't learn of a failure, and the replicas would keep a commit that
+    // SQLite has reported as failed.
+    private void WriteLastPage(in HeldCall call, uint frame)
+    {
+        if (!_calls.IsHeld(call))
+        {
+            return;
+        }
+
+        int error = _files.Write(FileRole.Wal, call.Offset, _pages.HeldPage);
+        if (error == 0)
+        {
+            _calls.Complete(call, call.Length);
+            return;
+        }
+
+        _wal.Erase(frame);
+        _tracker.Settle(_ledger.Base);
+        if (!TrySelectRepair())
+        {
+            FailRevert();
+            return;
+        }
+
+        Begin(Purpose.Revert, call, error: error);
+    }
+
+    private void FailRevert() =>
+        _reports.FailRun(
+            $"Could not write a replicated commit to {_files.Path}-wal, nor revert it in the cluster. The application "
+                + "was killed, because the commit would remain although it failed. Check the disk's free space."
+        );
 
     private bool HandleWalTruncation(in HeldCall call)
     {

@@ -63,6 +63,9 @@ internal sealed partial class DatabaseGuard
         JournalCommit,
         Repair,
 
+        /// <summary>The repair after a replicated commit has failed locally. The writer waits for its error.</summary>
+        Revert,
+
         /// <summary>An audit of all pages, whose failure ends the run.</summary>
         FullAudit,
 
@@ -117,6 +120,16 @@ internal sealed partial class DatabaseGuard
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 
+    /// <summary>Whether the file contains a database that the cluster doesn't have yet.</summary>
+    internal bool IsUnsent =>
+        !IsReplicated
+        && !_journal.IsInTransaction
+        && !Has(Conditions.NothingToSend)
+        && _files.Length(FileRole.Main) > 0;
+
+    /// <summary>Whether the cluster has ever rejected a repair or a first send.</summary>
+    internal bool WasRepairRefused => Has(Conditions.RepairRefused) || _repairAt > 0;
+
     /// <summary>The number of commits replicated to the majority.</summary>
     internal long Commits { get; private set; }
 
@@ -164,6 +177,14 @@ internal sealed partial class DatabaseGuard
                 break;
             case Purpose.Repair:
                 Set(Conditions.RepairRefused, true);
+                break;
+            case Purpose.Revert when isAccepted:
+                Repairs++;
+                _ledger.OnReplicated(_pages.PageSize, _pages.Size);
+                _calls.Complete(ended.Call, -ended.Error);
+                break;
+            case Purpose.Revert:
+                FailRevert();
                 break;
             case Purpose.FullAudit when !isAccepted:
                 _reports.ReportForeign("no longer matches the replicated pages");
@@ -397,11 +418,14 @@ internal sealed partial class DatabaseGuard
 
     private void BeginRepair(long now)
     {
-        if (_journal.IsInTransaction || Has(Conditions.NoMajority) || now < _repairAt)
+        if (!_journal.IsInTransaction && !Has(Conditions.NoMajority) && now >= _repairAt && TrySelectRepair())
         {
-            return;
+            Begin(Purpose.Repair);
         }
+    }
 
+    private bool TrySelectRepair()
+    {
         var header = DatabaseHeader.Read(_files);
         bool isValid = _ledger.Base.Frames > 0 ? header.PageSize == _wal.PageSize : header.IsComplete;
         Set(Conditions.NothingToSend, !isValid || _journal.IsHot() || !CanSend(header.PageSize));
@@ -411,16 +435,17 @@ internal sealed partial class DatabaseGuard
                 header.PageSize,
                 _ledger.Base.Frames > 0 ? _pages.FindSize(_ledger.Base.Pages) : header.Pages
             );
-            Begin(Purpose.Repair);
         }
+
+        return !Has(Conditions.NothingToSend);
     }
 
     private bool CanSend(int pageSize) => !_settings.IsOldNode || !IsReplicated || pageSize == _ledger.PageSize;
 
-    private void Begin(Purpose purpose, in HeldCall call = default, in FrameHeader header = default)
+    private void Begin(Purpose purpose, in HeldCall call = default, in FrameHeader header = default, int error = 0)
     {
         _reports.Announce(_pages.PageSize, _main.Ownership);
-        _exchange = new Exchange(purpose, _node.TakeNumber(), call, header);
+        _exchange = new Exchange(purpose, _node.TakeNumber(), call, header) { Error = error };
         SendParts();
     }
 
@@ -470,7 +495,11 @@ internal sealed partial class DatabaseGuard
 
         // If the call is still held, it is handled again after the audit. The calls that are already waiting can't
         // depend on it, because its process still holds SQLite's lock.
-        if (_exchange.Purpose != Purpose.Repair)
+        if (_exchange.Purpose == Purpose.Revert && _calls.IsHeld(_exchange.Call))
+        {
+            FailRevert();
+        }
+        else if (_exchange.Purpose != Purpose.Repair)
         {
             _waiting.Enqueue(_exchange.Call);
         }
@@ -489,6 +518,9 @@ internal sealed partial class DatabaseGuard
     private readonly record struct Exchange(Purpose Purpose, ulong Number, HeldCall Call, FrameHeader Header)
     {
         internal bool HasParts { get; init; }
+
+        /// <summary>The errno value that the call fails with after a revert.</summary>
+        internal int Error { get; init; }
 
         /// <summary>Whether the last part was sent.</summary>
         internal bool IsSent { get; init; }

@@ -32,6 +32,9 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
     /// <summary>Whether the selection may include pages that the copy already has.</summary>
     internal bool MayBeUnchanged { get; private set; }
 
+    /// <summary>The WAL transaction's last page, which is not in the WAL yet.</summary>
+    internal ReadOnlySpan<byte> HeldPage => _heldPage;
+
     /// <summary>The body length of the current part.</summary>
     internal int Length => PagesMessage.Length(_part.Count, PageSize);
 

@@ -77,6 +77,8 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
         switch (files.FindLock(SqliteLock.Database))
         {
             case LockKind.None when !files.IsWalOpen:
+            case var _ when ledger.Pages == 0 && !files.IsWalOpen:
+                // The first send can't wait for the lock's holder, whose open of the WAL waits for that send.
                 Recover();
                 return true;
             case LockKind.None or LockKind.Write:

@@ -19,6 +19,38 @@ internal sealed partial class GuardedDatabases
     // The result of the last search, if that file has no guard.
     private DatabasePath? _found;
 
+    /// <summary>
+    /// Promotes the named files that were put in place without being opened, and returns whether the cluster has every
+    /// database. Until then, the call must be repeated.
+    /// </summary>
+    /// <param name="refused">Receives the path of a database that the cluster has rejected, or null.</param>
+    internal bool TrySendAll(out string? refused)
+    {
+        bool isSent = true;
+        refused = null;
+        for (int position = 0; position < _databases.Count && !_isOldNode; position++)
+        {
+            if (_databases[position] is { Guard: null } named)
+            {
+                if (IsBeingReplaced(named.Real))
+                {
+                    isSent = false;
+                    continue;
+                }
+
+                PromoteIfComplete(named, mustBeStable: false);
+            }
+
+            if (_databases[position] is { Guard: { IsUnsent: true } guard } database)
+            {
+                isSent = false;
+                refused = guard.WasRepairRefused ? database.ToString() : refused;
+            }
+        }
+
+        return isSent;
+    }
+
     private bool TryFindCandidate(FileIdentity file) => _candidates.TryGetValue(file, out _found);
 
     // Returns the database or candidate that an open refers to, or null for an ordinary file.

@@ -215,6 +215,14 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>Reports that the databases are replicated, and that the application is being started.</summary>
     internal void SendStarted() => PostText(SupervisorMessage.Started, 0, "");
 
+    /// <summary>Requests a decision once the closed files are replicated. Returns the decision's number.</summary>
+    internal ulong SendBarrier()
+    {
+        ulong number = TakeNumber();
+        PostText(SupervisorMessage.Barrier, number, "");
+        return number;
+    }
+
     internal void SendEnded(int exitCode) => PostText(SupervisorMessage.Ended, (ulong)exitCode, "");
 
     private void PostText(SupervisorMessage kind, ulong number, string text) =>

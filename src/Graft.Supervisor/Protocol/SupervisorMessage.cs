@@ -20,6 +20,7 @@ internal enum SupervisorMessage : byte
     Foreign = 11,
     Failed = 12,
     Started = 13,
+    Barrier = 14,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>

@@ -35,6 +35,20 @@ public sealed class ModelTests
         Assert.Equal(hasOutsiders, foreign > 0);
     }
 
+    [Fact]
+    public void A_commit_that_fails_locally_is_reverted_before_the_writer_gets_the_error()
+    {
+        int reverted = 0;
+        for (int seed = 1; seed <= Seeds / 4; seed++)
+        {
+            var world = new ModelWorld(seed, 512, hasOutsiders: false, history: null, hasFullDisk: true);
+            Run(world);
+            reverted += world.Reverted;
+        }
+
+        Assert.True(reverted > 0, "No commit failed.");
+    }
+
     private static void Run(ModelWorld world)
     {
         for (int step = 0; step < 3000 && !world.IsOver; step++)

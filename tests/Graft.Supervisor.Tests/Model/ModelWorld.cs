@@ -16,7 +16,8 @@ internal sealed class ModelWorld : INodeLink
     /// <param name="pageSize">The page size of the new database.</param>
     /// <param name="hasOutsiders">Whether processes outside the run use the database.</param>
     /// <param name="history">Receives the event trace, or null.</param>
-    internal ModelWorld(int seed, int pageSize, bool hasOutsiders, List<string>? history)
+    /// <param name="hasFullDisk">Whether the guard's writes to the WAL sometimes fail.</param>
+    internal ModelWorld(int seed, int pageSize, bool hasOutsiders, List<string>? history, bool hasFullDisk = false)
     {
         _history = history;
         _machine = new ModelMachine(new Random(seed), [], this)
@@ -26,12 +27,16 @@ internal sealed class ModelWorld : INodeLink
             HasOutsiders = hasOutsiders,
             History = history,
             Confirmed = Confirm,
+            DiskFull = hasFullDisk ? CheckReverted : null,
         };
     }
 
     internal int Confirmed { get; private set; }
 
-    /// <summary>Whether the guard has ended the run because of a foreign file.</summary>
+    /// <summary>The number of replicated commits that then failed because of a full disk.</summary>
+    internal int Reverted { get; private set; }
+
+    /// <summary>Whether the guard has ended the run, for example because of a foreign file.</summary>
     internal bool IsOver => _machine.Guard.HasFailed;
 
     public ulong TakeNumber() => ++_number;
@@ -110,6 +115,12 @@ internal sealed class ModelWorld : INodeLink
             _machine.WasDisturbed || database.AsSpan().SequenceEqual(_replica.Bytes),
             "The copy differs from a confirmed commit."
         );
+    }
+
+    private void CheckReverted(byte[] database)
+    {
+        Reverted++;
+        Assert.True(database.AsSpan().SequenceEqual(_replica.Bytes), "The copy contains a commit that has failed.");
     }
 
     private void Decide(bool isAccepted)

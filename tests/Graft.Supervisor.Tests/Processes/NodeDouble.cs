@@ -122,6 +122,9 @@ internal sealed class NodeDouble : IDisposable
     /// <summary>The process of the latest hint.</summary>
     internal ulong HintProcess { get; private set; }
 
+    /// <summary>The number of commits that preceded the latest hint.</summary>
+    internal int CommitsAtHint { get; private set; }
+
     /// <summary>The text of the supervisor's failed or foreign message, or null.</summary>
     internal string? Failure { get; private set; }
 
@@ -150,7 +153,7 @@ internal sealed class NodeDouble : IDisposable
         }
     }
 
-    /// <summary>If set, commits are rejected and discarded.</summary>
+    /// <summary>If set, commits are rejected and discarded, and barriers fail.</summary>
     internal bool IsRefusing { get; set; }
 
     internal string Output
@@ -318,7 +321,7 @@ internal sealed class NodeDouble : IDisposable
                 _byPosition[message.Database].PageSize = database.PageSize;
                 break;
             case SupervisorMessage.Hint:
-                HintProcess = message.Number;
+                (HintProcess, CommitsAtHint) = (message.Number, Commits);
                 Hints = [.. Hints, ((HintKind)message.Flags, Encoding.UTF8.GetString(body))];
                 break;
             case SupervisorMessage.Failed or SupervisorMessage.Foreign:
@@ -333,6 +336,9 @@ internal sealed class NodeDouble : IDisposable
                 break;
             case SupervisorMessage.Found:
                 Found = [.. Found, ((Finding)message.Number, Encoding.UTF8.GetString(body))];
+                break;
+            case SupervisorMessage.Barrier:
+                TrySend(NodeMessage.Decision, !IsRefusing, message.Number);
                 break;
             case SupervisorMessage.Dropped:
                 _parts.Remove(message.Number);

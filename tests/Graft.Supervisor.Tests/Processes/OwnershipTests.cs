@@ -249,6 +249,73 @@ public sealed class OwnershipTests : IDisposable
         _folder.AssertCopied();
     }
 
+    [Theory]
+    [InlineData("normal")]
+    [InlineData("exclusive")]
+    public void A_discovered_database_with_a_WAL_is_replicated_whole_before_it_can_be_used(string lockingMode)
+    {
+        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        _folder.Type(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            c = sqlite3.connect("data/7.db")
+            c.executescript("pragma journal_mode=wal; create table t as select 1 a")
+            os._exit(0)
+            """
+        );
+        using NodeDouble node = _folder.StartWith(
+            [],
+            "python3",
+            "-c",
+            $"""
+            import os, sqlite3
+            c = sqlite3.connect("data/7.db")
+            c.executescript("pragma locking_mode={lockingMode}; select * from t")
+            open("data/used", "w")
+            os._exit(0)
+            """
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        Assert.Equal(((HintKind.Opened, "data/used"), 1, 1), (node.Hints[^1], node.CommitsAtHint, node.Commits));
+        Assert.Equal("[(1,)]", _folder.QueryCopy("select * from t", "data/7.db"));
+    }
+
+    [Fact]
+    public void A_command_that_copies_a_database_into_place_succeeds_only_once_that_is_replicated()
+    {
+        _folder.Type("python3", "sql.py", "template.db", "create table template(a)");
+        using NodeDouble node = _folder.Start("sh", "-c", "echo ready; read line");
+        node.WaitFor(() => node.Output == "ready\n");
+        using var copy = new TypedLine(node, _folder.Folder, "$GRAFT cp template.db app.db");
+
+        Assert.Equal((0, 1), (copy.WaitForExitCode(), node.Commits));
+
+        node.IsRefusing = true;
+        using var refused = new TypedLine(node, _folder.Folder, "$GRAFT cp template.db app.db");
+        Assert.NotEqual(0, refused.WaitForExitCode());
+        Assert.Contains("app.db could not be replicated", refused.ReadAll().Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_command_fails_if_its_files_cannot_be_replicated()
+    {
+        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        using NodeDouble node = _folder.StartWith([], "sh", "-c", "echo ready; read line");
+        node.WaitFor(() => node.Output == "ready\n");
+        using var accepted = new TypedLine(node, _folder.Folder, "$GRAFT touch data/a");
+        Assert.Equal(0, accepted.WaitForExitCode());
+
+        node.IsRefusing = true;
+        using var refused = new TypedLine(node, _folder.Folder, "$GRAFT touch data/b");
+
+        Assert.NotEqual(0, refused.WaitForExitCode());
+        Assert.Contains("a file could not be replicated", refused.ReadAll().Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_named_file_that_is_not_a_database_fails_the_start()
     {

@@ -3,6 +3,8 @@ namespace Graft.Supervisor.Tests;
 /// <summary>The files and locks of one database, as the model's processes and the guard see them.</summary>
 internal sealed class ModelFiles : IDatabaseFiles
 {
+    internal const int NoSpace = 28;
+
     private readonly ModelFile?[] _current = new ModelFile?[4];
 
     // The files that the guard has open, which may have been deleted since.
@@ -25,6 +27,9 @@ internal sealed class ModelFiles : IDatabaseFiles
 
     // The model's processes never lose their locks, so the guard needs no other evidence of them.
     public bool IsWalOpen => false;
+
+    /// <summary>Decides whether the guard's write of a page to the WAL fails.</summary>
+    internal Func<bool> IsDiskFull { get; init; } = static () => false;
 
     internal ModelFile Main => _current[(int)FileRole.Main]!;
 
@@ -64,6 +69,11 @@ internal sealed class ModelFiles : IDatabaseFiles
 
     public int Write(FileRole role, long offset, ReadOnlySpan<byte> bytes)
     {
+        if (role == FileRole.Wal && bytes.Length >= 512 && IsDiskFull())
+        {
+            return NoSpace;
+        }
+
         _bound[(int)role]!.Write(offset, bytes);
         return 0;
     }

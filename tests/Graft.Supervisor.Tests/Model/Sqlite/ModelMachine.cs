@@ -18,13 +18,16 @@ internal sealed class ModelMachine : IHeldCalls
     private int _processId;
     private long _now;
 
+    // The guard ends the run if it can't revert a commit that failed for this reason.
+    private bool _wasDiskFull;
+
     /// <param name="random">Chooses the steps.</param>
     /// <param name="file">The replicated database, or empty if the application creates it.</param>
     /// <param name="node">Receives the guard's messages.</param>
     internal ModelMachine(Random random, byte[] file, INodeLink node)
     {
         Random = random;
-        Files = new ModelFiles(file, _processes);
+        Files = new ModelFiles(file, _processes) { IsDiskFull = DrawDiskFull };
         Guard = new DatabaseGuard(new GuardSettings(0, [(byte)'a'], IsReplicated: true), Files, this, node);
         _expected.Add(ModelFormat.Hash(file));
     }
@@ -48,6 +51,11 @@ internal sealed class ModelMachine : IHeldCalls
 
     /// <summary>Called with the database when SQLite reports a commit to the application.</summary>
     internal Action<byte[]>? Confirmed { get; init; }
+
+    /// <summary>
+    /// If set, the guard's writes to the WAL sometimes fail. Called with the database when the writer gets that error.
+    /// </summary>
+    internal Action<byte[]>? DiskFull { get; init; }
 
     /// <summary>The event trace, or null if tracing is off.</summary>
     internal List<string>? History { get; init; }
@@ -76,6 +84,11 @@ internal sealed class ModelMachine : IHeldCalls
     public void Complete(in HeldCall call, long result)
     {
         History?.Add($"  complete {call.Id} with {result}");
+        if (result == -ModelFiles.NoSpace && IsHeld(call))
+        {
+            DiskFull?.Invoke(ReadAtRest()!);
+        }
+
         Files.Find(call)?.Complete(result);
     }
 
@@ -156,7 +169,10 @@ internal sealed class ModelMachine : IHeldCalls
         }
 
         Check(WasDisturbed || Guard.Refused == 0, "the guard must not refuse a call of SQLite");
-        Check(WasDisturbed || !Guard.HasFailed, "the guard must not take the application's file for a foreign one");
+        Check(
+            WasDisturbed || _wasDiskFull || !Guard.HasFailed,
+            "the guard must not take the application's file for a foreign one"
+        );
     }
 
     internal void Poll(int milliseconds)
@@ -178,6 +194,13 @@ internal sealed class ModelMachine : IHeldCalls
         return Files[FileRole.Journal] is { Bytes: [not 0, ..] } || Files.Main.Length == 0
             ? null
             : ModelFormat.Read(Files.Main, wal, ModelFormat.Recover(wal, ModelFormat.PageSizeOf(Files.Main.Bytes)), 0);
+    }
+
+    private bool DrawDiskFull()
+    {
+        bool isFull = DiskFull is not null && Random.Next(4) == 0;
+        _wasDiskFull |= isFull;
+        return isFull;
     }
 
     // The audit can't check pages that are waiting to be replicated, so the other file appears only while none are.
