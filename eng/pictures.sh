@@ -120,13 +120,13 @@ graft command -q "
   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
     INSERT INTO orders(user_id, total) SELECT 1 + abs(random()) % 4, abs(random()) % 10000 / 100.0 FROM n"
 
-shot status "graft status: three nodes, all well" "graft status"
-shot member-plan "graft member remove, as a plan: what the cluster could lose before and afterwards" "graft member remove n3 --dry-run"
+shot status "graft status for a healthy three-node cluster" "graft status"
+shot member-plan "graft member remove, as a dry run: fault tolerance before and after the change" "graft member remove n3 --dry-run"
 # A server that has just started is still JIT-compiling.
 if wanted bench; then
   graft bench --clients 32 --duration 20s >/dev/null 2>&1
 fi
-shot bench "graft bench: how many writes, how they ended, and how long they took" "graft bench --clients 32 --duration 10s"
+shot bench "graft bench: throughput, outcomes and latency of writes" "graft bench --clients 32 --duration 10s"
 
 if wanted sql; then
   open
@@ -165,10 +165,10 @@ lose() {
 
 if wanted doctor || wanted status-no-quorum; then
   lose 3
-  shot doctor "graft doctor, while one of three nodes is down: what was looked at, what it found, and what to do" "graft doctor"
+  shot doctor "graft doctor while one of three nodes is down: the checks, their results and the remedies" "graft doctor"
 fi
 
 if wanted status-no-quorum; then
   lose 1
-  shot status-no-quorum "graft status where two of three nodes are gone: writes are refused, and what to do" "graft status -c 127.0.0.1:8081"
+  shot status-no-quorum "graft status while two of three nodes are down: no quorum, and the next step" "graft status -c 127.0.0.1:8081"
 fi
