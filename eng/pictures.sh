@@ -36,7 +36,7 @@ in_terminal() { tmux -S "$place/tmux$terminals" "$@"; }
 
 open() {
   terminals=$((terminals + 1))
-  in_terminal -f /dev/null new-session -d -x 84 -y 48 "env PS1='\$ ' HISTFILE= GRAFT_HISTORY=off TERM=screen-256color bash --norc --noprofile"
+  in_terminal -f /dev/null new-session -d -x 104 -y 48 "env PS1='\$ ' HISTFILE= GRAFT_HISTORY=off TERM=screen-256color bash --norc --noprofile"
   in_terminal set -g status off
   prompted '$'
 }
