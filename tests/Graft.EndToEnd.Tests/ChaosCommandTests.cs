@@ -3,7 +3,7 @@ using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
-/// <summary>Runs each layer of ./chaos for 30 seconds.</summary>
+/// <summary>Runs each layer of ./chaos for 15 seconds, or for a minute under <c>./test --long</c>.</summary>
 [Collection(nameof(Busy))]
 [Trait("Tier", "All")]
 public sealed class ChaosCommandTests(ITestOutputHelper output)
@@ -21,7 +21,7 @@ public sealed class ChaosCommandTests(ITestOutputHelper output)
             "--layer",
             layer,
             "--minutes",
-            "0.5",
+            TestTier.Size(quick: "0.25", all: "0.25", soak: "1"),
             "--seed",
             $"{Settings.ChaosSeed}",
         ];

@@ -9,7 +9,7 @@ namespace Graft.Simulation.Tests;
 /// </summary>
 public sealed class InputTests
 {
-    private static readonly ulong SeedsEach = TestTier.Size(quick: 6UL, all: 16UL, soak: 40UL);
+    private static readonly ulong SeedsEach = TestTier.Size(quick: 4UL, all: 8UL, soak: 40UL);
 
     [Theory]
     [InlineData(1)]

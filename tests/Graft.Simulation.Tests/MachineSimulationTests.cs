@@ -69,7 +69,7 @@ public sealed class MachineSimulationTests
         {
             // The page shows the full number of seeds.
             string code = File.ReadAllText(file)
-                .Replace("Graft.Testing.TestTier.Size(quick: 2, all: 10)", "10", StringComparison.Ordinal);
+                .Replace("Graft.Testing.TestTier.Size(quick: 2, all: 4, soak: 10)", "10", StringComparison.Ordinal);
             Assert.Contains($"```csharp\n{code}```\n", page, StringComparison.Ordinal);
         }
     }

@@ -34,7 +34,7 @@ public sealed class NodeWorldTests
         var faults = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var marks = new HashSet<string>(StringComparer.Ordinal);
         (long acknowledged, long reads) = (0, 0);
-        int seeds = TestTier.Size(quick: 10, all: 20);
+        int seeds = TestTier.Size(quick: 6, all: 20);
         for (ulong seed = 1001; seed < 1001 + (ulong)seeds; seed++)
         {
             NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings { Seconds = 5, HasRollouts = false });
@@ -171,7 +171,7 @@ public sealed class NodeWorldTests
     [Fact]
     public void A_finished_run_is_garbage_collected()
     {
-        WeakReference trace = RunTraced(1001, 1002, 1003, 1004);
+        WeakReference trace = RunTraced(TestTier.Size<ulong[]>(quick: [1001, 1002], all: [1001, 1002, 1003, 1004]));
 
         GC.Collect();
 

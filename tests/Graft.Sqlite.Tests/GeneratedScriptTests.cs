@@ -18,7 +18,7 @@ public sealed class GeneratedScriptTests
     public async Task Random_scripts_give_the_same_results_on_all_databases()
     {
         ulong first = Number("GRAFT_SQL_SEED", 1);
-        ulong count = Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 10UL, all: 25UL));
+        ulong count = Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 6UL, all: 14UL, soak: 25UL));
         Assert.InRange(count, 1UL, Block);
         for (ulong seed = first; seed < first + count; seed++)
         {

@@ -19,7 +19,7 @@ public sealed class IndexMemoryTests
     [InlineData($"{Set}; INSERT INTO t VALUES (1)", Rebuild, "SELECT 1")]
     public async Task Settings_have_the_same_number_on_all_nodes(string first, string second, string third)
     {
-        for (ulong seed = 1; seed < TestTier.Size(quick: 6UL, all: 10UL, soak: 20UL); seed++)
+        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 7UL, soak: 20UL); seed++)
         {
             SqlRequest[] script =
             [

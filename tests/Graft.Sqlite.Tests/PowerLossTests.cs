@@ -26,7 +26,7 @@ public sealed class PowerLossTests
         "INSERT INTO t(a) VALUES (1), (1)",
     ];
 
-    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 1, all: 4);
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 1, all: 2, soak: 4);
 
     [Theory]
     [MemberData(nameof(Seeds))]

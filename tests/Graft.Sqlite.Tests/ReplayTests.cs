@@ -23,7 +23,7 @@ public sealed class ReplayTests
         "SELECT offset || ' ' || hex(bytes) FROM _graft_load ORDER BY offset",
     ];
 
-    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 5);
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 3, soak: 5);
 
     /// <summary>
     /// The nodes upgrade to a newer rule set along the way. Compares both user rows and internal state: sessions with

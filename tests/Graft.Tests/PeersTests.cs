@@ -12,7 +12,7 @@ public sealed partial class PeersTests
 {
     private static readonly string[] Three = ["a", "b", "c"];
 
-    public static TheoryData<ulong> Seeds { get; } = TestTier.Seeds(quick: 3, all: 30);
+    public static TheoryData<ulong> Seeds { get; } = TestTier.Seeds(quick: 3, all: 10, soak: 30);
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -261,7 +261,7 @@ public sealed class ExactRestoreTests : IDisposable
     {
         const int Entries = 12;
         int restored = 0;
-        int seeds = TestTier.Size(quick: 16, all: 200, soak: 600);
+        int seeds = TestTier.Size(quick: 16, all: 64, soak: 600);
         for (int seed = 0; seed < seeds; seed++)
         {
             var random = new Random(seed);

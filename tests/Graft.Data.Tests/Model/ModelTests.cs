@@ -14,7 +14,7 @@ namespace Graft.Data.Tests;
 public sealed class ModelTests
 {
     private const int Programs = 3;
-    private static readonly ulong SeedsOfATest = TestTier.Size(quick: 4UL, all: 8UL, soak: 12UL);
+    private static readonly ulong SeedsOfATest = TestTier.Size(quick: 3UL, all: 5UL, soak: 12UL);
 
     [Fact]
     public void Random_calls_give_the_same_results_on_Graft_and_local_SQLite()

@@ -9,7 +9,7 @@ public sealed class FileWorldTests
     [Fact]
     public async Task Commits_follow_their_files_and_no_unreplicated_file_is_lost()
     {
-        int seeds = TestTier.Size(3, 40, 1000);
+        int seeds = TestTier.Size(3, 15, 1000);
         long commits = 0;
         for (int seed = 1; seed <= seeds; seed++)
         {

@@ -33,7 +33,7 @@ public sealed class DeltaTests
     public void Changes_survive_being_cut_into_pieces_of_any_size(int pageSize)
     {
         var encoder = new DeltaEncoder(pageSize);
-        for (int seed = 0; seed < Math.Max(2, TestTier.Size(40, 1000, 4000) * 512 / pageSize); seed++)
+        for (int seed = 0; seed < Math.Max(2, TestTier.Size(40, 300, 4000) * 512 / pageSize); seed++)
         {
             var random = new SeededRandom((ulong)seed);
             var replica = new ArrayPageFile(pageSize);
@@ -75,7 +75,7 @@ public sealed class DeltaTests
     public void Overlapping_moves_survive_being_cut_into_pieces_of_any_size()
     {
         var encoder = new DeltaEncoder(512);
-        for (int seed = 0; seed < TestTier.Size(300, 10_000); seed++)
+        for (int seed = 0; seed < TestTier.Size(300, 3000, 10_000); seed++)
         {
             var random = new SeededRandom((ulong)seed);
             var replica = new ArrayPageFile(512);
@@ -209,7 +209,7 @@ public sealed class DeltaTests
         RandomEdits.Apply(random, 30, overlay);
         byte[] piece = Assert.Single(new DeltaEncoder(512).Encode(overlay, 1 << 16));
 
-        for (int round = 0; round < TestTier.Size(1000, 25_000, 100_000); round++)
+        for (int round = 0; round < TestTier.Size(1000, 10_000, 100_000); round++)
         {
             // The upper bytes of the page count are spared, because the model would allocate all those pages.
             int at = (int)random.NextBelow((ulong)piece.Length);

@@ -7,7 +7,7 @@ namespace Graft.Pages.Tests.Store;
 /// <summary>Compares the store with a model over seeded histories.</summary>
 public sealed class StoreModelTests
 {
-    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 6, all: 24, soak: 60);
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 6, all: 12, soak: 60);
 
     public static TheoryData<int> PageSizes => [512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536];
 

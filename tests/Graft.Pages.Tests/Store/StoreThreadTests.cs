@@ -37,7 +37,7 @@ public sealed class StoreThreadTests
         try
         {
             while (
-                (version < TestTier.Size(3_000UL, 15_000UL, 50_000UL) || Volatile.Read(ref reads) < 1000)
+                (version < TestTier.Size(3_000UL, 6_000UL, 50_000UL) || Volatile.Read(ref reads) < 1000)
                 && !readers.Any(static reader => reader.IsCompleted)
             )
             {

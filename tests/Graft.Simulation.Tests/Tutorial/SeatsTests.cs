@@ -13,7 +13,7 @@ public sealed class SeatsTests
                 command: random => new Reserve($"seat {random.Next(1, 200)}", $"guest {random.Next(1, 1000)}"),
                 read: seats => seats.Taken
             )
-            .Run(seeds: Graft.Testing.TestTier.Size(quick: 2, all: 10));
+            .Run(seeds: Graft.Testing.TestTier.Size(quick: 2, all: 4, soak: 10));
 
         Assert.True(report.IsLinearizable, report.ToString());
     }

@@ -16,7 +16,7 @@ public sealed class ChangeOracleTests
     {
         ulong count = Environment.GetEnvironmentVariable("GRAFT_SQL_SCRIPTS") is { Length: > 0 } text
             ? ulong.Parse(text, CultureInfo.InvariantCulture)
-            : TestTier.Size(quick: 3UL, all: 25UL);
+            : TestTier.Size(quick: 3UL, all: 10UL, soak: 25UL);
         for (ulong seed = 1; seed <= count; seed++)
         {
             await CheckAsync(new ScriptDraws(new SeededRandom(seed)).Script(), $"seed {seed}");

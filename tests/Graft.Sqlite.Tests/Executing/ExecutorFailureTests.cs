@@ -18,7 +18,7 @@ public sealed class ExecutorFailureTests
         + " CREATE VIRTUAL TABLE f USING fts5(b); CREATE TRIGGER noted AFTER INSERT ON t BEGIN"
         + " INSERT INTO audit(b) VALUES (new.a); INSERT INTO f VALUES (new.b); END";
 
-    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 30);
+    public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 8, soak: 30);
 
     /// <summary>A second database receives only the commands that weren't hit, and must stay the same.</summary>
     [Theory]

@@ -219,7 +219,7 @@ public sealed class BatchTests
             Uses("SELECT 1"),
             TestDatabase.Request("INSERT INTO t(x) VALUES (1)"),
         ];
-        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 8UL); seed++)
+        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 6UL, soak: 8UL); seed++)
         {
             await Agreement.OfAsync(script, seed);
         }
@@ -228,7 +228,7 @@ public sealed class BatchTests
     [Fact]
     public async Task AVacuumChangesNoStepOfWhatIsCachedAsync()
     {
-        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 8UL); seed++)
+        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 6UL, soak: 8UL); seed++)
         {
             await Agreement.OfAsync(
                 [
@@ -363,7 +363,7 @@ public sealed class BatchTests
                 "SELECT rowid FROM t WHERE a=1 AND c>3 AND b > -40 LIMIT 20; SELECT DISTINCT a FROM t"
             ),
         ];
-        for (ulong seed = 1; seed < TestTier.Size(quick: 5UL, all: 12UL); seed++)
+        for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 7UL, soak: 12UL); seed++)
         {
             await Agreement.OfAsync(script, seed);
         }

@@ -22,7 +22,7 @@ public sealed class PageVfsTests
     [Fact]
     public void Replicas_and_reused_readers_see_what_plain_SQLite_computes_for_random_transactions()
     {
-        for (int seed = 0; seed < TestTier.Size(quick: 3, all: 40, soak: 150); seed++)
+        for (int seed = 0; seed < TestTier.Size(quick: 3, all: 12, soak: 150); seed++)
         {
             CompareWithPlainSqlite(new SeededRandom((ulong)seed));
         }

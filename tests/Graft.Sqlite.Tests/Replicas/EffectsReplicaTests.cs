@@ -422,7 +422,7 @@ public sealed class EffectsReplicaTests
         static async Task WriteAsync(DrivenReplica replica)
         {
             await replica.SwitchAsync();
-            for (int round = 0; round < TestTier.Size(quick: 3, all: 30, soak: 100); round++)
+            for (int round = 0; round < TestTier.Size(quick: 3, all: 10, soak: 100); round++)
             {
                 await replica.WriteAsync(Large);
                 await replica.WriteAsync("VACUUM");

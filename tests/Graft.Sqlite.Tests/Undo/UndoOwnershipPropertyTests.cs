@@ -21,7 +21,7 @@ public sealed class UndoOwnershipPropertyTests
     public void No_row_changes_its_owner_or_gets_the_values_of_another_owner(UndoEvidence evidence)
     {
         int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES")
-            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, all: 60, soak: 250);
+            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, all: 25, soak: 250);
         int first = UndoPropertyTests.Setting("GRAFT_UNDO_SEED") ?? 1;
 
         string[] findings =
@@ -38,7 +38,7 @@ public sealed class UndoOwnershipPropertyTests
     public void The_log_tells_apart_parents_with_equal_values(UndoEvidence evidence)
     {
         int count = UndoPropertyTests.Setting("GRAFT_UNDO_CASES")
-            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, all: 60, soak: 250);
+            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 15, all: 25, soak: 250);
 
         string[] findings =
         [

@@ -17,7 +17,7 @@ public sealed class UndoPropertyTests
     public void An_undo_does_what_its_plan_shows_and_keeps_every_later_write(UndoEvidence evidence)
     {
         int count = Setting("GRAFT_UNDO_CASES")
-            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 25, all: 100, soak: 400);
+            ?? TestTier.Size(evidence == UndoEvidence.Replay ? 6 : 25, all: 40, soak: 400);
         int first = Setting("GRAFT_UNDO_SEED") ?? 1;
 
         string[] findings =

@@ -52,7 +52,7 @@ public sealed class LogWorldTests
 
     [Fact]
     public void Many_histories_lose_nothing_and_invent_nothing() =>
-        RunSeeds(300, TestTier.Size(quick: 330UL, all: 420UL), new LogRunSettings());
+        RunSeeds(300, TestTier.Size(quick: 320UL, all: 360UL, soak: 420UL), new LogRunSettings());
 
     /// <summary>
     /// Data lost to misdirected or dropped writes is reported as lost, and wrong data is never returned.

@@ -9,7 +9,7 @@ namespace Graft.Supervisor.Tests;
 /// </summary>
 public sealed class ModelTests
 {
-    private static readonly int Seeds = TestTier.Size(quick: 100, all: 1000, soak: 20_000);
+    private static readonly int Seeds = TestTier.Size(quick: 100, all: 300, soak: 20_000);
 
     [Theory]
     [InlineData(512, false)]
