@@ -54,7 +54,7 @@ internal sealed partial class PageSession : IDisposable
           "$@" >"$said" 2>&1 </dev/null &
           until grep -qE '^stop |NodeReady' "$said"; do
             kill -0 $! 2>/dev/null || { cat "$said"; wait $!; return; }
-            sleep 0.05
+            sleep 0.2
           done
           # Drop the later log lines, because their timing varies.
           sed -E '/^stop |NodeReady/q' "$said"

@@ -11,6 +11,7 @@ namespace Graft.Sqlite.Tests;
 /// The work is measured by the number of authorizer calls and the length of the bytecode. <c>GRAFT_PRICES=100000 ./test
 /// --filter-class '*CompilePriceTests'</c> generates that many statements.
 /// </remarks>
+[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed unsafe class CompilePriceTests : IDisposable
 {
     // A word costs at most one authorizer call and a few instructions. Exponential expansion soon exceeds that.

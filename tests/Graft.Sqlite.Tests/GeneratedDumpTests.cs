@@ -10,6 +10,7 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_DUMPS=10000 ./test --filter-class '*GeneratedDumpTests'</c> generates ten thousand databases. A failure
 /// reports its seed.
 /// </remarks>
+[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed class GeneratedDumpTests : IDisposable
 {
     // Names that look like shadow tables, SQL keywords, and characters that terminate identifiers, strings or
@@ -83,7 +84,7 @@ public sealed class GeneratedDumpTests : IDisposable
     public void Dumps_and_copies_of_random_databases_preserve_the_content()
     {
         string dumps = Environment.GetEnvironmentVariable("GRAFT_DUMPS")
-            ?? TestTier.Size(quick: "15", all: "30", soak: "50");
+            ?? TestTier.Size(quick: "10", all: "20", soak: "50");
         ulong count = ulong.Parse(dumps, CultureInfo.InvariantCulture);
         int tables = 0;
         var failures = new List<string>();

@@ -11,6 +11,12 @@ internal static class TestReplication
     internal const string Statements = nameof(ReplicationMode.Statements);
     internal const string Effects = nameof(ReplicationMode.Effects);
 
+    /// <summary>
+    /// Marks a slow test that replicates nothing, so that it doesn't run once per mode. <see cref="Mode"/> throws in
+    /// such a test.
+    /// </summary>
+    internal const string None = "None";
+
     private const string Variable = "GRAFT_TEST_REPLICATION";
 
     private static readonly ReplicationMode Default = Environment.GetEnvironmentVariable(Variable) switch

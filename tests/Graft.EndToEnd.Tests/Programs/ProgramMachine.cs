@@ -40,6 +40,9 @@ internal sealed class ProgramMachine(string directory, string[] typed) : IAsyncD
             RedirectStandardError = true,
             UseShellExecute = false,
         };
+
+        // ./test turns diagnostics off, but graft run has to cope with the runtime's sockets and pipes.
+        start.Environment.Remove("DOTNET_EnableDiagnostics");
         _process = Process.Start(start)!;
         _process.OutputDataReceived += Remember;
         _process.ErrorDataReceived += Remember;

@@ -5,6 +5,7 @@ using Graft.Testing;
 
 namespace Graft.Sqlite.Tests;
 
+[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed class ForkTests
 {
     [Theory]
