@@ -265,7 +265,7 @@ public sealed class CommandTests : IAsyncDisposable
         await _nodes.StartAsync(1);
         string command =
             $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i "
-            + $"s/7/9/' TERM=xterm dotnet {GraftCommand.Program} sql -c {_nodes.Addresses[0]}";
+            + $"s/7/9/' TERM=xterm {GraftCommand.InShell} sql -c {_nodes.Addresses[0]}";
         using Process shell = Process.Start(
             new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"])
             {

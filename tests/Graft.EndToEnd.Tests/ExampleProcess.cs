@@ -37,9 +37,24 @@ internal sealed class ExampleProcess : IAsyncDisposable
     /// <summary>The process ID.</summary>
     internal int Id => _process.Id;
 
-    /// <summary>Returns the path of a project's build output.</summary>
+    /// <summary>Returns the command line that runs an assembly or an executable.</summary>
+    internal static string[] CommandOf(string program) =>
+        program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
+
+    /// <summary>
+    /// Returns the path of a project's build output. <c>GRAFT_TEST_COMMAND</c> replaces that of the <c>graft</c>
+    /// command.
+    /// </summary>
     internal static string PathOf(string project)
     {
+        if (
+            project is GraftCommand.Project
+            && Environment.GetEnvironmentVariable("GRAFT_TEST_COMMAND") is { Length: > 0 } executable
+        )
+        {
+            return Path.GetFullPath(executable);
+        }
+
         // The test runs from <artifacts>/bin/<project>/<configuration>. Under ./test, the configuration is usually
         // "precompiled".
         string configuration = new DirectoryInfo(AppContext.BaseDirectory.TrimEnd(Path.DirectorySeparatorChar)).Name;
@@ -58,7 +73,7 @@ internal sealed class ExampleProcess : IAsyncDisposable
     {
         string program = Path.IsPathRooted(example) ? example : PathOf(example);
         Assert.True(File.Exists(program), $"{example} has not been built: {program}");
-        string[] command = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
+        string[] command = CommandOf(program);
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments.Select(WithPort)])
         {
             RedirectStandardInput = true,

@@ -16,8 +16,12 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
     /// </summary>
     internal static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The path of the program.</summary>
+    /// <summary>The path of the program: an assembly, or the executable that the packages contain.</summary>
     internal static string Program { get; } = ExampleProcess.PathOf(Project);
+
+    /// <summary>The shell command that runs the program.</summary>
+    internal static string InShell { get; } =
+        string.Join(' ', ExampleProcess.CommandOf(Program).Select(static word => $"'{word}'"));
 
     /// <param name="input">Standard input.</param>
     /// <param name="typed">The arguments of <c>graft</c>.</param>
@@ -30,7 +34,8 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
         string? directory = null
     )
     {
-        var start = new ProcessStartInfo("dotnet", [Program, .. typed])
+        string[] command = ExampleProcess.CommandOf(Program);
+        var start = new ProcessStartInfo(command[0], [.. command[1..], .. typed])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

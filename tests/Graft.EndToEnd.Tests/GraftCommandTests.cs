@@ -87,8 +87,8 @@ public sealed class GraftCommandTests : IAsyncDisposable
         );
         string data = Path.Join(_root, "foreign");
         string start =
-            "setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none dotnet "
-            + $"'{GraftCommand.Program}' start 127.0.0.1:0 --data '{data}'";
+            "setpriv --reuid=65534 --regid=65534 --clear-groups env HOME=/nonexistent GRAFT_CONFIG=none "
+            + $"{GraftCommand.InShell} start 127.0.0.1:0 --data '{data}'";
 
         using var session = new PageSession();
 

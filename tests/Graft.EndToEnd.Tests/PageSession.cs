@@ -72,7 +72,7 @@ internal sealed partial class PageSession : IDisposable
     {
         Directory.CreateDirectory(Path.Join(Root, ".terminals"));
         string command = Path.Join(Root, "graft");
-        File.WriteAllText(command, $"#!/bin/sh\nexec dotnet '{GraftCommand.Program}' \"$@\"\n");
+        File.WriteAllText(command, $"#!/bin/sh\nexec {GraftCommand.InShell} \"$@\"\n");
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(command, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);

@@ -38,7 +38,7 @@ internal sealed partial class Pods : IAsyncDisposable
         Assert.Equal(["/bin/sh", "-c"], ((YamlSequenceNode)container["command"]).Select(static word => $"{word}"));
         _command = $"{Assert.Single((YamlSequenceNode)container["args"])}";
         File.WriteAllText(SecretFile, Secret);
-        File.WriteAllText(PathOf("graft"), $"#!/bin/sh\nexec dotnet '{GraftCommand.Program}' \"$@\"\n");
+        File.WriteAllText(PathOf("graft"), $"#!/bin/sh\nexec {GraftCommand.InShell} \"$@\"\n");
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(SecretFile, UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -18,7 +18,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     // The package would create the service user. Here all files belong to the user who runs the tests.
     private const string Prelude = """
         set -e
-        graft() { dotnet "$GRAFT_PROGRAM" "$@"; }
+        graft() { eval "$GRAFT_PROGRAM"' "$@"'; }
         chown() { test -e "${@: -1}"; }
 
         """;
@@ -205,7 +205,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             RedirectStandardInput = true,
             UseShellExecute = false,
         };
-        start.Environment["GRAFT_PROGRAM"] = GraftCommand.Program;
+        start.Environment["GRAFT_PROGRAM"] = GraftCommand.InShell;
         start.Environment["GRAFT_TIMEOUT"] = "15s";
         if (File.Exists(PathOn(machine, "/etc/graft/graft.yml")))
         {

@@ -15,7 +15,7 @@ internal sealed class ProgramMachine(string directory, string[] typed) : IAsyncD
 
     internal string Directory => directory;
 
-    /// <summary>The assembly of the <c>graft</c> command.</summary>
+    /// <summary>The assembly or executable of the <c>graft</c> command.</summary>
     internal string Program { get; init; } = GraftCommand.Program;
 
     /// <summary>The latest output of the node and the application.</summary>
@@ -32,7 +32,8 @@ internal sealed class ProgramMachine(string directory, string[] typed) : IAsyncD
 
     internal void Start()
     {
-        var start = new ProcessStartInfo("dotnet", [Program, .. typed])
+        string[] command = ExampleProcess.CommandOf(Program);
+        var start = new ProcessStartInfo(command[0], [.. command[1..], .. typed])
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,
