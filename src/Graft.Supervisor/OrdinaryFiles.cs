@@ -10,14 +10,13 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
 {
     private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
     private readonly CallerStatus _caller = new();
-    private readonly CallerPath _flushed = new();
+    private readonly CallerPath _described = new();
     private readonly byte[] _treePath = new byte[2 * CallerPath.LengthMax];
 
     /// <summary>Records an open that writes to or creates a regular file.</summary>
     internal void OnOpen(int thread, CallerPath path, in OpenArguments open)
     {
-        // An application that can also read the file may truncate and rewrite it, as fopen's mode a+ is used.
-        bool onlyAppends = (open.Flags & (Linux.Append | Linux.Truncate | Linux.ReadWrite)) == Linux.Append;
+        bool onlyAppends = (open.Flags & (Linux.Append | Linux.Truncate)) == Linux.Append;
         SendHint(onlyAppends ? HintKind.OpenedToAppend : HintKind.Opened, thread, path);
 
         // The application has inherited /dev/stdout, or has opened such a file before.
@@ -35,11 +34,18 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
 
     internal void OnRemove(int thread, CallerPath path) => SendHint(HintKind.Removing, thread, path);
 
-    internal void OnFlush(int thread, int descriptor, in FileStatus file)
+    internal void OnFlush(int thread, int descriptor, in FileStatus file) =>
+        SendHint(HintKind.Synced, thread, descriptor, file);
+
+    /// <summary>Records an <c>ftruncate</c>, after which even <c>O_APPEND</c> writes replace old contents.</summary>
+    internal void OnTruncate(int thread, int descriptor, in FileStatus file) =>
+        SendHint(HintKind.Truncating, thread, descriptor, file);
+
+    private void SendHint(HintKind hint, int thread, int descriptor, in FileStatus file)
     {
-        if (roots.HasDirectories && _flushed.TryResolveDescriptor(thread, descriptor, file))
+        if (roots.HasDirectories && _described.TryResolveDescriptor(thread, descriptor, file))
         {
-            SendHint(HintKind.Synced, thread, _flushed);
+            SendHint(hint, thread, _described);
         }
     }
 

@@ -245,6 +245,14 @@ internal sealed class ProgramCalls
 
     private void Truncate(in Notification call, int descriptor)
     {
+        if (
+            ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
+            && !_databases.TryFind(file.Identity, out _, out _)
+        )
+        {
+            _files.OnTruncate(call.Process, descriptor, file);
+        }
+
         long length = unchecked((long)call.Argument1);
         if (length < 0)
         {

@@ -52,6 +52,11 @@ internal sealed class TreeBatch(int commandBytesMax)
         TryBegin(TreeOperationKind.Directory, SizeOf(path) + AttributeBytes + 1)
         && Put(path).Put(attributes).Put(isIncomplete).End();
 
+    /// <summary>Marks a root as <see cref="TreeEntry.IsDropped"/>, until it is added again.</summary>
+    internal bool TryAddDropped(TreePath root, EntryAttributes attributes) =>
+        TryBegin(TreeOperationKind.Directory, SizeOf(root) + AttributeBytes + 1)
+        && Put(root).Put(attributes).PutNumber(2, 1).End();
+
     /// <summary>Stages consecutive blocks, and creates the upload if needed.</summary>
     /// <param name="upload">A number above zero that is unique in the run.</param>
     /// <param name="block">The position of the first block in the file, from zero.</param>

@@ -72,7 +72,7 @@ internal sealed class TreeBatchReader
         var operation = new TreeOperation((TreeOperationKind)Number(1));
         TreeOperation? read = operation.Kind switch
         {
-            TreeOperationKind.Directory => WithEntry(operation) with { Flag = Number(1) != 0 },
+            TreeOperationKind.Directory => WithFlags(WithEntry(operation), Number(1)),
             TreeOperationKind.Write => operation with
             {
                 Upload = Number(8),
@@ -97,6 +97,13 @@ internal sealed class TreeBatchReader
         };
         return _isTruncated ? null : read;
     }
+
+    private static TreeOperation WithFlags(in TreeOperation operation, ulong flags) =>
+        operation with
+        {
+            Flag = (flags & 1) != 0,
+            IsDropped = (flags & 2) != 0,
+        };
 
     private TreeOperation WithEntry(TreeOperation operation) =>
         operation with

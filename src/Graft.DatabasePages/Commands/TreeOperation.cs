@@ -13,6 +13,9 @@ internal readonly record struct TreeOperation(TreeOperationKind Kind)
     /// <summary>Whether a directory is incomplete, or whether a restore is under way.</summary>
     internal bool Flag { get; init; }
 
+    /// <inheritdoc cref="TreeEntry.IsDropped"/>
+    internal bool IsDropped { get; init; }
+
     internal ulong Upload { get; init; }
 
     /// <summary>The first block of a write, or the number of blocks that a publish expects.</summary>

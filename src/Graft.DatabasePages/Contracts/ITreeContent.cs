@@ -13,4 +13,7 @@ internal interface ITreeContent : IDisposable
     /// <summary>Reads bytes. The buffer is filled unless the contents end first.</summary>
     /// <returns>The number of bytes read.</returns>
     int Read(long offset, Span<byte> to);
+
+    /// <summary>Returns the first offset from the given one that isn't in a hole, or else the maximum.</summary>
+    long FindData(long offset);
 }

@@ -19,6 +19,9 @@ internal readonly record struct TreeEntry(
     bool IsIncomplete
 )
 {
+    /// <summary>Whether this is a root without which the application has run since the last import.</summary>
+    internal bool IsDropped { get; init; }
+
     /// <summary>The number of bits of a version that hold the operation's position in its command.</summary>
     internal const int PositionBits = 16;
 

@@ -17,10 +17,7 @@ internal sealed partial class ChangeTracker
 
     // The two halves of a rename aren't queued atomically (inotify(7)), so a second half can arrive in a later drain.
     private readonly Dictionary<uint, TreePath> _unpaired = [];
-
-    // The promoted files whose contents the tree doesn't have yet, and when such a file was last released.
-    private readonly HashSet<TreePath> _unsentDatabases = [];
-    private long _unsentReleasedAt;
+    private TreePath? _remounted;
 
     /// <inheritdoc cref="IFileHints.Add"/>
     internal void AddHint(FileHint hint, int process, TreePath path)
@@ -34,19 +31,9 @@ internal sealed partial class ChangeTracker
                 case FileHint.Promoted when _databases.Add(path):
                     // Makes the database's first commit wait for a round, after which no ordinary version is in flight.
                     Require(path);
-                    if (MayHaveContents(path))
-                    {
-                        _unsentDatabases.Add(path);
-                    }
-
-                    break;
-                case FileHint.Replicated when _unsentDatabases.Remove(path):
-                    // Schedules a round for the deletions that have waited for this database.
-                    _changedSince ??= _context.Time.GetTimestamp();
                     break;
                 case FileHint.Released when _databases.Remove(path):
                     Release(path);
-                    _unsentReleasedAt = _unsentDatabases.Remove(path) ? _sequence : _unsentReleasedAt;
                     break;
                 case var _ when IsIgnored(path, isDirectory: false):
                     break;
@@ -60,6 +47,16 @@ internal sealed partial class ChangeTracker
                     }
 
                     break;
+                case FileHint.Truncating:
+                    // The call may not have happened yet, so no comparison can restore the shortcut for this writer.
+                    bool wasLog = _writers.IsAppendOnly(path);
+                    _writers.MarkReplaced(path);
+                    if (wasLog)
+                    {
+                        Require(path).ModifiedAt = _sequence;
+                    }
+
+                    break;
                 case FileHint.Synced:
                     Require(path);
                     break;
@@ -70,30 +67,6 @@ internal sealed partial class ChangeTracker
                     _removals[path] = _context.Time.GetTimestamp();
                     break;
             }
-        }
-    }
-
-    /// <summary>
-    /// Returns whether a round may have skipped a file because it became a database, whose pages the tree doesn't have.
-    /// The file's previous name may then be its only replicated copy.
-    /// </summary>
-    internal bool HasUnsentDatabase(Cut cut)
-    {
-        lock (_gate)
-        {
-            return _unsentReleasedAt > cut.Sequence || _unsentDatabases.Any(MayHaveContents);
-        }
-    }
-
-    private bool MayHaveContents(TreePath database)
-    {
-        try
-        {
-            return _context.Local.Stat(database).Size > 0;
-        }
-        catch (IOException)
-        {
-            return true;
         }
     }
 
@@ -112,21 +85,23 @@ internal sealed partial class ChangeTracker
         for (int i = 0; i < _events.Count; i++)
         {
             FileEvent change = _events[i];
-            IsUnmounted |= change.Kind == FileEventKind.Unmounted;
-            if (
-                change.Kind is FileEventKind.Overflow or FileEventKind.Unmounted
-                || _moves.Count > MovesMax
-                || _dirty.Count > DirtyPathsMax
-            )
+            if (change.Kind is FileEventKind.Mounted or FileEventKind.Unmounted)
+            {
+                OnMountChanged(change);
+            }
+            else if (change.Kind == FileEventKind.Overflow || _moves.Count > MovesMax || _dirty.Count > DirtyPathsMax)
             {
                 Reset();
             }
             else if (change.Kind == FileEventKind.MovedFrom && targets?.Remove(change.Cookie, out int target) == true)
             {
+                NoteVacated(_events[target]);
+                NoteVacated(change);
                 OnMoved(FindPath(change), FindPath(_events[target]), change.IsDirectory);
             }
             else if (change.Kind != FileEventKind.MovedTo || targets!.ContainsKey(change.Cookie))
             {
+                NoteVacated(change);
                 OnEvent(change);
             }
         }
@@ -136,6 +111,25 @@ internal sealed partial class ChangeTracker
 
     private TreePath? FindPath(in FileEvent change) =>
         _watches.PathOf(change) is { } path && !IsIgnored(path, change.IsDirectory) ? path : null;
+
+    private void OnMountChanged(in FileEvent change)
+    {
+        if (_watches.PathOf(change) is not { } path || _context.IsExcluded(path, change.IsDirectory))
+        {
+            return;
+        }
+
+        // A new file system that hides no replicated file only needs a scan.
+        bool hidesNothing =
+            change.Kind == FileEventKind.Mounted
+            && _context.Tree.TryFind(path, out TreeEntry entry) switch
+            {
+                true => entry.Kind == TreeEntryKind.Directory && _context.Tree.List(path).Count == 0,
+                false => true,
+            };
+        _remounted ??= hidesNothing ? null : path;
+        Reset();
+    }
 
     private void OnEvent(in FileEvent change)
     {
@@ -173,11 +167,7 @@ internal sealed partial class ChangeTracker
             case FileEventKind.Deleted:
                 Require(path.Parent);
                 MarkDeleted(path);
-                if (!_removals.Remove(path))
-                {
-                    (_dirty[path].DeferredSince, _hasDeferred) = (_context.Time.GetTimestamp(), true);
-                }
-
+                DeferUnlessAnnounced(path);
                 break;
             case FileEventKind.MovedFrom:
                 if (_unpaired.Count == UnpairedMax)
@@ -187,6 +177,7 @@ internal sealed partial class ChangeTracker
 
                 _unpaired[change.Cookie] = path;
                 OnMoved(path, null, change.IsDirectory);
+                DeferUnlessAnnounced(path);
                 break;
             case FileEventKind.MovedTo:
                 if (_unpaired.Remove(change.Cookie, out TreePath source))
@@ -196,6 +187,14 @@ internal sealed partial class ChangeTracker
 
                 OnMoved(null, path, change.IsDirectory);
                 break;
+        }
+    }
+
+    private void DeferUnlessAnnounced(TreePath removed)
+    {
+        if (!_removals.Remove(removed))
+        {
+            (_dirty[removed].DeferredSince, _hasDeferred) = (_context.Time.GetTimestamp(), true);
         }
     }
 
@@ -221,7 +220,7 @@ internal sealed partial class ChangeTracker
 
         if (to is { } arrived)
         {
-            MarkFound(arrived, isDirectory);
+            MarkFound(arrived, isDirectory, inode: 0);
             Require(arrived.Parent);
         }
     }
@@ -293,22 +292,6 @@ internal sealed partial class ChangeTracker
         : _dirty.TryGetValue(path, out DirtyPath? only) ? [only]
         : [];
 
-    private void Release(TreePath database)
-    {
-        foreach (TreePath file in DatabaseCompanions.FilesOf(database))
-        {
-            Require(file).ModifiedAt = _sequence;
-        }
-
-        // The database is about to be renamed or deleted, and its sidecars must reach the tree before it does. An
-        // event for a directory above it may have been processed already.
-        Require(database).DisplacedAt = _sequence;
-        for (TreePath parent = database.Parent; !parent.IsEmpty; parent = parent.Parent)
-        {
-            Require(parent);
-        }
-    }
-
     // Forgets everything that depends on an unbroken sequence of events.
     private void Reset()
     {
@@ -326,6 +309,26 @@ internal sealed partial class ChangeTracker
         foreach (TreePath root in _context.Roots)
         {
             RequestScan(Require(root));
+        }
+
+        // Scans skip databases, but the tree may still have a directory at the path of a new one.
+        Array.ForEach(ListDatabases(), database => Require(database));
+    }
+
+    // Marks a path that has received a file from an unknown place.
+    private void MarkFound(TreePath path, bool isDirectory, ulong inode)
+    {
+        if (IsIgnored(path, isDirectory))
+        {
+            return;
+        }
+
+        DirtyPath entry = Require(path);
+        (entry.ModifiedAt, entry.FoundAt, entry.FoundInode) = (_sequence, _sequence, inode);
+        _writers.MarkReplaced(path);
+        if (isDirectory)
+        {
+            RequestScan(entry);
         }
     }
 

@@ -62,8 +62,17 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Whether a file system inside a root was unmounted, so that its files only seem to be deleted.</summary>
-    internal bool IsUnmounted { get; private set; }
+    /// <summary>A path whose files only seem to be deleted, because a file system was mounted or unmounted.</summary>
+    internal TreePath? Remounted
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _remounted;
+            }
+        }
+    }
 
     /// <summary>Whether deletions by outside processes are being delayed.</summary>
     internal bool HasDeferredDeletions
@@ -210,14 +219,20 @@ internal sealed partial class ChangeTracker : IDisposable
     }
 
     /// <summary>Marks the subdirectories and changed files that a scan has found.</summary>
-    internal void EndScan(in Observation seen, List<(TreePath Path, bool IsDirectory)> found)
+    internal void EndScan(in Observation seen, List<(TreePath Path, LocalStatus Status)> found)
     {
         lock (_gate)
         {
-            if (IsScanValid(seen))
+            if (!IsScanValid(seen))
             {
-                seen.Entry.ScannedAt = seen.Sequence;
-                found.ForEach(child => MarkFound(child.Path, child.IsDirectory));
+                return;
+            }
+
+            seen.Entry.ScannedAt = seen.Sequence;
+            foreach ((TreePath path, LocalStatus status) in found)
+            {
+                bool mayBeReplaced = _dirty.GetValueOrDefault(path)?.ChangedAt > seen.Sequence;
+                MarkFound(path, status.Kind == LocalKind.Directory, mayBeReplaced ? 0 : status.Inode);
             }
         }
     }
@@ -231,32 +246,12 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Marks a path whose change produced no event.</summary>
-    internal void MarkFound(TreePath path, bool isDirectory)
-    {
-        lock (_gate)
-        {
-            if (IsIgnored(path, isDirectory))
-            {
-                return;
-            }
-
-            DirtyPath entry = Require(path);
-            entry.ModifiedAt = entry.FoundAt = _sequence;
-            _writers.MarkReplaced(path);
-            if (isDirectory)
-            {
-                RequestScan(entry);
-            }
-        }
-    }
-
-    /// <summary>Makes the next round compare all of a file.</summary>
+    /// <summary>Schedules a comparison of all of a file. Commits wait for it unless the file is open.</summary>
     internal void MarkForComparison(TreePath path)
     {
         lock (_gate)
         {
-            Require(path).ModifiedAt = _sequence;
+            Mark(path).ModifiedAt = _sequence;
             _writers.MarkUncompared(path);
         }
     }
@@ -282,6 +277,7 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
+            Drain();
             return _dirty.ContainsKey(path);
         }
     }
@@ -396,7 +392,7 @@ internal sealed partial class ChangeTracker : IDisposable
         {
             DirtyPath entry = seen.Entry;
             return Check(seen, cut, TreeScope.Subtree) == ObservationCheck.Valid
-                && !IsUnmounted
+                && _remounted is null
                 && entry.ChangedAt <= cut.Sequence
                 && entry.DeferredSince is null
                 && (isCutSent || (FindDisplacement(seen.Path) == 0 && entry.DeletedAt == entry.ChangedAt));
@@ -404,13 +400,13 @@ internal sealed partial class ChangeTracker : IDisposable
     }
 
     /// <summary>
-    /// Returns whether the file at a dirty path, or a directory above it, has left for an unknown place.
+    /// Returns when the file at a dirty path, or a directory above it, last left for an unknown place, or 0.
     /// </summary>
-    internal bool IsDisplaced(DirtyPath entry)
+    internal long FindDisplacement(DirtyPath entry)
     {
         lock (_gate)
         {
-            return FindDisplacement(entry.Path) > 0;
+            return FindDisplacement(entry.Path);
         }
     }
 

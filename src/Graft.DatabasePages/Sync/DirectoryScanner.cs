@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Graft.DatabasePages;
 
 /// <summary>Finds the changes that produced no event. Not thread-safe.</summary>
@@ -7,6 +9,9 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
     private const int StepNames = 200;
 
     private readonly Stack<TreePath> _remaining = new();
+
+    // The large file that the periodic scan is comparing, as it was at the start, and the offset of the next slice.
+    private (TreePath Path, LocalStatus Status, ulong Version, long Offset)? _comparison;
 
     /// <summary>Whether a periodic scan is in progress.</summary>
     internal bool IsSweeping { get; private set; }
@@ -21,7 +26,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
             return;
         }
 
-        List<(TreePath Path, bool IsDirectory)> found = [];
+        List<(TreePath Path, LocalStatus Status)> found = [];
         bool isIgnored = tracker.IsIgnored(seen.Path, isDirectory: true);
         foreach (byte[] name in (isIgnored ? null : early ?? context.Local.List(seen.Path)) ?? [])
         {
@@ -31,7 +36,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
             // A file that is missing by now has an event, unless the directory has no watch.
             if (status.Kind == LocalKind.Directory || !context.IsUnchanged(path, status) || IsRecent(status))
             {
-                found.Add((path, status.Kind == LocalKind.Directory));
+                found.Add((path, status));
             }
         }
 
@@ -54,19 +59,24 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
     /// <summary>Continues the periodic scan for a short time.</summary>
     internal void Sweep()
     {
-        for (int left = StepNames; left > 0 && _remaining.TryPop(out TreePath path); left--)
+        try
         {
-            try
+            if (_comparison is not null)
+            {
+                CompareSlice();
+            }
+
+            for (int left = StepNames; left > 0 && _comparison is null && _remaining.TryPop(out TreePath path); left--)
             {
                 Visit(path);
             }
-            catch (IOException)
-            {
-                // A file that became unreadable fails a round only if it also changes.
-            }
+        }
+        catch (IOException)
+        {
+            // A file that became unreadable fails a round only if it also changes.
         }
 
-        if (_remaining.Count == 0)
+        if (_remaining.Count == 0 && _comparison is null)
         {
             IsSweeping = false;
             context.Manifest.EndSweep();
@@ -91,13 +101,54 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
                 _remaining.Push(path.Child(name));
             }
         }
-        else if (
-            status.Kind is LocalKind.File or LocalKind.Link
-            && !context.IsUnchanged(path, status)
-            && !tracker.IsDirty(path)
-        )
+        else if (status.Kind is LocalKind.File or LocalKind.Link && !context.IsUnchanged(path, status))
+        {
+            // Commits would wait for a round that compares a large file, which is usually a log that hasn't changed.
+            if (status.Size > context.SmallFileBytes && context.Tree.TryFind(path, out TreeEntry entry))
+            {
+                _comparison = (path, status, entry.Version, 0);
+            }
+            else if (!tracker.IsDirty(path))
+            {
+                tracker.MarkForComparison(path);
+            }
+        }
+    }
+
+    // Only reads, so a rename or a write between two slices causes at most a needless round.
+    private void CompareSlice()
+    {
+        (TreePath path, LocalStatus before, ulong version, long offset) = _comparison!.Value;
+        _comparison = null;
+        using ILocalFile? file = context.Local.Open(path, isWritable: false);
+        using ITreeContent? replica = context.Tree.Open(path);
+        if (file is null || replica is not { Entry: { Kind: TreeEntryKind.File } entry })
+        {
+            return;
+        }
+
+        LocalStatus status = file.Stat();
+        long end = Math.Min(before.Size, Math.Min(status.Size, entry.Size));
+        offset = Math.Min(end, file.SkipHoles(replica, offset));
+        int length = (int)Math.Min(context.SmallFileBytes, end - offset);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(2 * length);
+        Span<byte> local = buffer.AsSpan(0, file.Read(offset, buffer.AsSpan(0, length)));
+        bool isEqual = local.SequenceEqual(buffer.AsSpan(length, replica.Read(offset, buffer.AsSpan(length, length))));
+        ArrayPool<byte>.Shared.Return(buffer);
+        bool hasSameMetadata =
+            (status.Size, status.Attributes.ModifiedNs, status.Attributes.Mode)
+            == (entry.Size, entry.Attributes.ModifiedNs, entry.Attributes.Mode);
+        if (isEqual && offset + length < end)
+        {
+            _comparison = (path, before, version, offset + length);
+        }
+        else if (!isEqual || !(hasSameMetadata || tracker.IsDirty(path)))
         {
             tracker.MarkForComparison(path);
+        }
+        else if (hasSameMetadata && status == before && entry.Version == version && !IsRecent(status))
+        {
+            context.Manifest.Add(path, status, version);
         }
     }
 }

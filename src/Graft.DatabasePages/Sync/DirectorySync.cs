@@ -13,13 +13,14 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private static readonly TimeSpan BusyPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StreamPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SweepPause = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
     private readonly SyncRound _round;
-    private TaskCompletionSource<string?>? _nextBarrier;
+    private Barrier? _nextBarrier;
     private string? _stopReason;
     private volatile string? _problem;
     private volatile bool _hasBacklog;
@@ -28,6 +29,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private long _lastRound;
     private long _lastStream;
     private long _lastSweep;
+
+    // The first of the rounds that have been postponed since the last release.
+    private (long Timestamp, long ReleasedAt)? _postponed;
 
     /// <summary>Starts tracking the roots, whose directories the tree must have or get from an import.</summary>
     internal DirectorySync(SyncContext context, PageRun run)
@@ -41,7 +45,10 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <summary>Called when a commit is waiting for <see cref="WorkAsync"/>.</summary>
     internal Action? Wake { get; set; }
 
-    /// <summary>Called once if a root was deleted, moved or replaced. Nothing is replicated afterwards.</summary>
+    /// <summary>
+    /// Called once if a root was deleted, moved or replaced, or if a change of a mount has hidden replicated files.
+    /// Nothing is replicated afterwards.
+    /// </summary>
     internal Action<TreePath>? Replaced { get; set; }
 
     /// <summary>Why the last round failed, and what to do. Null if it succeeded.</summary>
@@ -62,6 +69,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="SyncRound.SentBytes"/>
     internal long SentBytes => _round.SentBytes;
 
+    /// <summary>Whether the last round stopped early, because a <c>Released</c> hint is on its way.</summary>
+    internal bool IsPostponed => _round.Awaited is not null;
+
     public void Dispose()
     {
         Stop("The run has ended.");
@@ -74,8 +84,15 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         if (path.IsValid && !path.IsRoot && _context.Roots.Contains(path.Root))
         {
             _tracker.AddHint(hint, process, path);
+            if (hint == FileHint.Promoted)
+            {
+                _tracker.Identify(path);
+            }
         }
     }
+
+    /// <summary>Records the files of the tree's databases. Call this after they have been rebuilt.</summary>
+    internal void IdentifyDatabases() => Array.ForEach(_tracker.ListDatabases(), _tracker.Identify);
 
     /// <inheritdoc/>
     public ValueTask<string?> WaitAsync(CancellationToken cancellation)
@@ -95,7 +112,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             }
 
             // A round that is under way may have taken its cut before this commit, so wait for the next one.
-            barrier = (_nextBarrier ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            barrier = (_nextBarrier ??= new Barrier()).Outcome;
         }
 
         Wake?.Invoke();
@@ -201,12 +218,19 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         var sender = new BatchSender(run, context);
         try
         {
-            await MarkRootsAsync(isIncomplete: true);
+            // A dropped root keeps its flag until the end, so that a repeated import also keeps the unseen entries.
+            TreePath[] dropped =
+            [
+                .. context.Roots.Where(root => context.Tree.TryFind(root, out TreeEntry old) && old.IsDropped),
+            ];
+            HashSet<TreePath> unseen = dropped.Length > 0 ? UnseenEntries.Find(context, dropped) : [];
+            await MarkRootsAsync(context.Roots.Except(dropped), isIncomplete: true);
             TreePath[] moved = [.. moves.SelectMany(static move => DatabaseCompanions.FilesOf(move.To))];
             using var sync = new DirectorySync(
                 context with
                 {
-                    IsExcluded = (path, isDirectory) => moved.Contains(path) || context.IsExcluded(path, isDirectory),
+                    IsExcluded = (path, isDirectory) =>
+                        moved.Contains(path) || unseen.Contains(path) || context.IsExcluded(path, isDirectory),
                 },
                 run
             );
@@ -227,7 +251,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 await sender.AddMoveAsync(from, to);
             }
 
-            await MarkRootsAsync(isIncomplete: false);
+            await MarkRootsAsync(context.Roots, isIncomplete: false);
         }
         catch (BatchRefusedException refused)
         {
@@ -237,9 +261,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             );
         }
 
-        async Task MarkRootsAsync(bool isIncomplete)
+        async Task MarkRootsAsync(IEnumerable<TreePath> roots, bool isIncomplete)
         {
-            foreach (TreePath root in context.Roots)
+            foreach (TreePath root in roots)
             {
                 await sender.AddDirectoryAsync(root, context.Local.Stat(root).Attributes, isIncomplete);
             }
@@ -295,7 +319,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             bool isFirst = _stopReason is null;
             _stopReason ??= reason;
-            _nextBarrier?.TrySetResult(_stopReason);
+            _nextBarrier?.Complete(_stopReason);
             _nextBarrier = null;
             return isFirst;
         }
@@ -303,7 +327,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     private async Task<string?> RunRoundAsync(bool includesOpen, CancellationToken cancellation)
     {
-        TaskCompletionSource<string?>? barrier;
+        Barrier? barrier;
         lock (_gate)
         {
             (barrier, _nextBarrier) = (_nextBarrier, null);
@@ -314,6 +338,25 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             _hasBacklog = false;
             failure = CheckRoots() ?? await _round.RunAsync(includesOpen, cancellation);
+            long releasedAt = _tracker.ReleasedAt;
+            _postponed =
+                !IsPostponed ? null
+                : _postponed?.ReleasedAt == releasedAt ? _postponed
+                : (_context.Time.GetTimestamp(), releasedAt);
+            if (failure is null && _round.Awaited is { } database)
+            {
+                // No hint follows an outside replacement, but the supervisor then ends the run.
+                if (includesOpen || _context.Time.GetElapsedTime(_postponed!.Value.Timestamp) > ReleaseTimeout)
+                {
+                    failure = $"{_context.Local.Describe(database)} was deleted or replaced from outside.";
+                }
+                else
+                {
+                    Postpone(barrier);
+                    barrier = null;
+                }
+            }
+
             _problem = _round.IsRunOver ? null : failure;
             if (_round.IsRunOver)
             {
@@ -325,7 +368,25 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         finally
         {
             Volatile.Write(ref _lastRound, _context.Time.GetTimestamp());
-            barrier?.TrySetResult(failure);
+            barrier?.Complete(failure);
+        }
+    }
+
+    // Leaves the waiting commits to the round that the next poll starts.
+    private void Postpone(Barrier? barrier)
+    {
+        _hasBacklog = true;
+        lock (_gate)
+        {
+            if (_stopReason is not null)
+            {
+                barrier?.Complete(_stopReason);
+            }
+            else if (barrier is not null)
+            {
+                _nextBarrier?.Joined.Add(barrier);
+                _nextBarrier ??= barrier;
+            }
         }
     }
 
@@ -334,13 +395,15 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         for (int i = 0; i < _context.Roots.Count && Volatile.Read(ref _stopReason) is null; i++)
         {
-            TreePath root = _context.Roots[i];
             if (
-                (_context.Local.IsReplaced(root) || _tracker.IsUnmounted)
-                && Stop($"{_context.Local.Describe(root)} was deleted or replaced, or a part of it was unmounted.")
+                (_context.Local.IsReplaced(_context.Roots[i]) ? _context.Roots[i] : _tracker.Remounted) is { } path
+                && Stop(
+                    $"{_context.Local.Describe(path)} was deleted or replaced, or a file system was mounted or "
+                        + "unmounted there."
+                )
             )
             {
-                Replaced?.Invoke(root);
+                Replaced?.Invoke(path);
             }
         }
 
@@ -360,6 +423,25 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             _round.Scanner.Sweep();
             Volatile.Write(ref _lastSweep, _context.Time.GetTimestamp());
+        }
+    }
+
+    /// <summary>The commits that wait for the same round.</summary>
+    private sealed class Barrier
+    {
+        private readonly TaskCompletionSource<string?> _outcome = new(
+            TaskCreationOptions.RunContinuationsAsynchronously
+        );
+
+        internal Task<string?> Outcome => _outcome.Task;
+
+        /// <summary>The barriers of earlier rounds that were postponed.</summary>
+        internal List<Barrier> Joined { get; } = [];
+
+        internal void Complete(string? failure)
+        {
+            _outcome.TrySetResult(failure);
+            Joined.ForEach(earlier => earlier.Complete(failure));
         }
     }
 }

@@ -52,7 +52,8 @@ internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
     }
 
     internal TreePath? PathOf(in FileEvent change) =>
-        !_paths.TryGetValue(change.Watch, out TreePath directory) ? null
+        change.Watch == IFileWatcher.Missing ? new TreePath(change.Name)
+        : !_paths.TryGetValue(change.Watch, out TreePath directory) ? null
         : change.Name.Length == 0 ? directory
         : directory.Child(change.Name);
 

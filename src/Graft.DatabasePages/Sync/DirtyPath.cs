@@ -32,6 +32,9 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
     /// <summary>When a file arrived at this path from an unknown place.</summary>
     internal long FoundAt { get; set; }
 
+    /// <summary>The inode number of the file that arrived, or 0 if it is unknown.</summary>
+    internal ulong FoundInode { get; set; }
+
     /// <summary>
     /// When the file at this path left for an unknown place. The tree's entry must remain until that place is sent.
     /// </summary>

@@ -14,12 +14,15 @@ internal enum FileHint : byte
     /// <summary>The process deletes or renames the file or directory.</summary>
     Removing = 4,
 
-    /// <summary>The file is a database from now on, so only its transactions replicate it.</summary>
+    /// <summary>
+    /// The file is a database from now on, so only its transactions replicate it. For a file that isn't empty, only
+    /// <see cref="DatabasePromotion"/> may add this hint.
+    /// </summary>
     Promoted = 5,
 
     /// <summary>The database is an ordinary file from now on.</summary>
     Released = 6,
 
-    /// <summary>The tree has the pages of a promoted database. The node adds this hint itself.</summary>
-    Replicated = 7,
+    /// <summary>The process calls <c>ftruncate</c>.</summary>
+    Truncating = 7,
 }

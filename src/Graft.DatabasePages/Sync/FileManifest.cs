@@ -127,6 +127,15 @@ internal sealed class FileManifest : IDisposable
         return !isLast && FindVersion(path, status) is not null;
     }
 
+    /// <summary>Lists the versions of which this machine has a copy, or had one until recently.</summary>
+    internal HashSet<ulong> ListVersions()
+    {
+        lock (_gate)
+        {
+            return [.. _records.Values.Select(static record => record.Version)];
+        }
+    }
+
     /// <summary>Returns whether a file's record can't be trusted without comparing the contents.</summary>
     internal bool IsUnverified(in LocalStatus status) => NeedsVerification && status.ChangedNs >= _verifiedNs;
 

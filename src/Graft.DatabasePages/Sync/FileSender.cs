@@ -78,7 +78,7 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         long known = old?.Entry.Size ?? 0;
         bool isTail = status.Size > known;
         long from = isTail ? known / Block * Block : Math.Min(entry.StreamOffset, status.Size / Block * Block);
-        long to = Math.Min(status.Size, from + sliceBytes);
+        long to = Math.Min(status.Size, Math.Min(status.Size, file.SkipHoles(old, from)) + sliceBytes);
         context.Manifest.Forget(seen.Path, status);
         var staged = new FileDelta(0, 0, isTail ? to : status.Size, old?.Entry.Version ?? 0);
         staged = await StageAsync(file, old, seen.Path, staged, (from, to), cancellation);
@@ -134,6 +134,12 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         for (long offset = range.From; offset < Math.Min(range.To, staged.Size); offset += ChunkBytes)
         {
             cancellation.ThrowIfCancellationRequested();
+            offset = range.To - offset > ChunkBytes ? file.SkipHoles(old, offset) : offset;
+            if (offset >= range.To)
+            {
+                break;
+            }
+
             int wanted = (int)Math.Min(ChunkBytes, range.To - offset);
             int read;
             try

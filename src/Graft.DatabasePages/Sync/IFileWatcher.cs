@@ -20,7 +20,9 @@ internal interface IFileWatcher : IDisposable
 
 /// <summary>A change in a watched directory.</summary>
 /// <param name="Kind">The kind of change.</param>
-/// <param name="Watch">The directory's watch.</param>
+/// <param name="Watch">
+/// The directory's watch, or <see cref="IFileWatcher.Missing"/> if the name is a whole path in the tree.
+/// </param>
 /// <param name="Name">The name in the directory, or empty for the directory itself.</param>
 /// <param name="IsDirectory">Whether the name refers to a directory.</param>
 /// <param name="Cookie">The same number for both halves of a rename.</param>
@@ -38,6 +40,7 @@ internal enum FileEventKind : byte
     MovedFrom,
     MovedTo,
     WatchRemoved,
+    Mounted,
     Unmounted,
 
     /// <summary>The queue was full, and events were lost.</summary>

@@ -62,6 +62,9 @@ internal interface ILocalFile : IDisposable
     /// <summary>Fills the buffer unless the file ends first, and returns the number of bytes read.</summary>
     int Read(long offset, Span<byte> to);
 
+    /// <summary>Returns the first offset from the given one that may not be in a hole, or else the maximum.</summary>
+    long FindData(long offset);
+
     void Write(long offset, ReadOnlySpan<byte> bytes);
 
     void SetLength(long length);

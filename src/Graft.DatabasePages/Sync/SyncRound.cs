@@ -16,11 +16,12 @@ internal sealed class SyncRound
     private readonly FileSender _files;
     private readonly List<Observation> _missing = [];
     private readonly Queue<DirtyPath> _work = new();
+    private readonly OwedFiles _owed = new();
     private Cut _cut = new(0, [], []);
-    private long _firstCut;
     private long _previousCut;
     private string? _failure;
-    private bool _needsPass;
+
+    // Whether this pass has lost a file whose only copy in the tree may be under a name that it has left.
     private bool _hasLost;
     private volatile TreePath[] _skipped = [];
 
@@ -37,6 +38,9 @@ internal sealed class SyncRound
     /// <summary>Whether the cluster accepts no more changes from this run.</summary>
     internal bool IsRunOver { get; private set; }
 
+    /// <summary>The database whose release the last round needed. That round has stopped early.</summary>
+    internal TreePath? Awaited { get; private set; }
+
     /// <summary>Whether the last round left files that were still open for writing.</summary>
     internal bool HasOpenFiles => _cut.Open.Count > 0;
 
@@ -52,7 +56,8 @@ internal sealed class SyncRound
     /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
     internal async Task<string?> RunAsync(bool includesOpen, CancellationToken cancellation)
     {
-        (_failure, _firstCut) = (null, 0);
+        _failure = null;
+        _owed.BeginRound();
         long startedNs = 0;
         await TryAsync(async () =>
         {
@@ -60,11 +65,17 @@ internal sealed class SyncRound
             {
                 startedNs = _context.NowNs;
                 await PassAsync(includesOpen, cancellation);
-            } while (_needsPass && _failure is null);
+            } while (_owed.NeedsPass && _failure is null);
         });
 
+        if (Awaited is not null)
+        {
+            _cut.Open.Clear();
+            return _failure;
+        }
+
         // After a failure, deletions may be what frees the space that the other changes need.
-        bool isCutSent = _failure is null && !_hasLost && !_tracker.HasUnsentDatabase(_cut);
+        bool isCutSent = _failure is null && !_hasLost;
         await TryAsync(() => DeleteAsync(isCutSent));
         if (_failure is null)
         {
@@ -130,18 +141,32 @@ internal sealed class SyncRound
 
     private async Task PassAsync(bool includesOpen, CancellationToken cancellation)
     {
-        (_needsPass, _hasLost) = (false, false);
+        _hasLost = false;
         _missing.Clear();
         _work.Clear();
         _previousCut = _cut.Sequence;
         _cut = Scan(cancellation);
-        _firstCut = _firstCut == 0 ? _cut.Sequence : _firstCut;
+        Awaited = _tracker.FindReplacedDatabase();
+        while (Awaited is null && _tracker.ReleasedAt > _cut.Sequence)
+        {
+            _cut = Scan(cancellation);
+            Awaited = _tracker.FindReplacedDatabase();
+        }
+
+        _owed.BeginPass(_cut);
+        if (Awaited is not null)
+        {
+            return;
+        }
 
         // New names come first, and names that lost their file last, so that a rename without a known pair of events
-        // still reaches the tree before its source is overwritten.
+        // still reaches the tree before its source is overwritten. Unused names have nothing to send, and could split
+        // the batch that holds both halves of a swap.
         foreach (
             (DirtyPath entry, _, _) in _cut
-                .Required.OrderBy(static each => each.DisplacedAt)
+                .Required.OrderBy(each =>
+                    each.DisplacedAt > 0 && IsMissing(each.Path) ? long.MaxValue : each.DisplacedAt
+                )
                 .ThenBy(each => _context.Tree.TryFind(each.Path, out _))
         )
         {
@@ -172,8 +197,25 @@ internal sealed class SyncRound
         }
 
         await _sender.FlushAsync();
-        _needsPass |= _tracker.IsStale(_cut);
+        if (_tracker.IsStale(_cut))
+        {
+            _owed.MissUnknown();
+        }
+
         _work.TrimExcess();
+    }
+
+    private bool IsMissing(TreePath path)
+    {
+        try
+        {
+            return _context.Local.Stat(path).Kind == LocalKind.Missing;
+        }
+        catch (IOException)
+        {
+            // The attempt to send the path reports the failure.
+            return false;
+        }
     }
 
     private Cut Scan(CancellationToken cancellation)
@@ -254,7 +296,7 @@ internal sealed class SyncRound
             {
                 using ILocalFile? file = _context.Local.Open(seen.Path, isWritable: false);
                 ObservationCheck check = _tracker.Check(seen, _cut, TreeScope.None);
-                if (check == ObservationCheck.Valid && file is not null && !_tracker.IsDisplaced(move.Entry))
+                if (check == ObservationCheck.Valid && file is not null && _tracker.FindDisplacement(move.Entry) == 0)
                 {
                     await _files.SendAsync(file, seen, move.From, move, cancellation);
                     return true;
@@ -271,7 +313,7 @@ internal sealed class SyncRound
             }
 
             // The file is gone. If it has only left for an unknown place, its last version must survive in the tree.
-            if (!_tracker.IsDisplaced(move.Entry) || _tracker.IsStale(_cut))
+            if (_tracker.FindDisplacement(move.Entry) == 0 || _tracker.IsStale(_cut))
             {
                 return false;
             }
@@ -299,25 +341,36 @@ internal sealed class SyncRound
         byte[]? target = status.Kind == LocalKind.Link ? _context.Local.ReadLink(seen.Path) : null;
         TreeScope scope = status.Kind == LocalKind.Directory ? TreeScope.Entry : TreeScope.Subtree;
         ObservationCheck check = _tracker.Check(seen, _cut, scope);
+        if (check == ObservationCheck.Lost)
+        {
+            _hasLost |= seen.Entry.FoundAt > 0;
+            _owed.Miss(seen.Entry, _cut);
+        }
+
         if (check != ObservationCheck.Valid)
         {
-            // A later pass repeats only for what may be a file of the first cut. Otherwise an application that keeps
-            // renaming files into new directories could hold a commit forever.
-            _hasLost |= check == ObservationCheck.Lost;
-            _needsPass |=
-                check == ObservationCheck.Lost && (_firstCut == _cut.Sequence || seen.Entry.FoundAt > _firstCut);
             return check == ObservationCheck.Lost || Planted.RenameNotFollowed;
         }
 
         // The file that left this path may be the lost one, whose only copy is then the tree's entry here.
-        if (_hasLost && _tracker.IsDisplaced(seen.Entry))
+        if (_hasLost && _tracker.FindDisplacement(seen.Entry) is > 0 and long displacedAt)
         {
-            _needsPass |=
-                _firstCut == _cut.Sequence || seen.Entry.FoundAt > _firstCut || status.Kind != LocalKind.Missing;
+            _owed.Miss(seen.Entry, _cut);
+            if (status.Kind != LocalKind.Missing && displacedAt <= _owed.FirstCut)
+            {
+                _owed.MissUnknown();
+            }
+
             return true;
         }
 
         _context.Tree.TryFind(seen.Path, out TreeEntry old);
+        if (seen.IsDatabase && status.Kind == LocalKind.File && old.Kind == TreeEntryKind.Directory)
+        {
+            // A new database has taken a directory's name, and a commit can replace only a file.
+            await _sender.AddPublishAsync(seen.Path, status.Attributes, default);
+        }
+
         if (isIgnored || (old.Kind == TreeEntryKind.Directory && scope == TreeScope.Subtree && IsProtected(seen.Path)))
         {
             _sender.WhenApplied(() => _tracker.Confirm(seen));
@@ -372,8 +425,11 @@ internal sealed class SyncRound
         }
 
         // Without a watch, nothing reports where a file went after the scan.
-        _needsPass |=
-            seen.Entry.ModifiedAt > _previousCut && status.Kind == LocalKind.Missing && _tracker.IsUnwatched(seen.Path);
+        if (seen.Entry.ModifiedAt > _previousCut && status.Kind == LocalKind.Missing && _tracker.IsUnwatched(seen.Path))
+        {
+            _owed.MissUnknown();
+        }
+
         if (old.Kind == TreeEntryKind.Free && !_sender.IsDirectory(seen.Path))
         {
             _sender.WhenApplied(() => _tracker.Confirm(seen));

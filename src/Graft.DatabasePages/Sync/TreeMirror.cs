@@ -27,9 +27,10 @@ internal sealed class TreeMirror(SyncContext context)
 
     private ILocalTree Local => context.Local;
 
-    /// <summary>Returns whether the tree has all of a root.</summary>
+    /// <summary>Returns whether the tree has all of a root, and no run has bypassed it since the import.</summary>
     internal static bool IsComplete(ITreeReader tree, TreePath root) =>
-        tree.TryFind(root, out TreeEntry entry) && entry is { Kind: TreeEntryKind.Directory, IsIncomplete: false };
+        tree.TryFind(root, out TreeEntry entry)
+        && entry is { Kind: TreeEntryKind.Directory, IsIncomplete: false, IsDropped: false };
 
     /// <summary>Checks every local file against the tree.</summary>
     /// <exception cref="IOException">Some file could not be updated. The others were.</exception>
@@ -224,7 +225,11 @@ internal sealed class TreeMirror(SyncContext context)
         }
 
         using ILocalFile? file = Local.Open(path, isWritable: false);
-        for (long offset = 0; file is not null && offset < status.Size; offset += ChunkBytes)
+        for (
+            long offset = 0;
+            file is not null && (offset = file.SkipHoles(content, offset)) < status.Size;
+            offset += ChunkBytes
+        )
         {
             _cancellation.ThrowIfCancellationRequested();
             if (
@@ -303,7 +308,7 @@ internal sealed class TreeMirror(SyncContext context)
     private void Copy(ITreeContent content, ILocalFile file, long oldSize)
     {
         file.SetLength(content.Entry.Size);
-        for (long offset = 0; offset < content.Entry.Size; offset += ChunkBytes)
+        for (long offset = 0; (offset = file.SkipHoles(content, offset)) < content.Entry.Size; offset += ChunkBytes)
         {
             _cancellation.ThrowIfCancellationRequested();
             Span<byte> wanted = _replica.AsSpan(0, content.Read(offset, _replica));

@@ -101,6 +101,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         {
             Attributes = operation.Attributes,
             IsIncomplete = operation.Flag,
+            IsDropped = operation.IsDropped,
         };
         if (existing is null)
         {

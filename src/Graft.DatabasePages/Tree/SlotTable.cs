@@ -17,6 +17,7 @@ internal sealed class SlotTable(PageStore store)
     private const int DetailsAt = 40;
     private const int NameAt = 72;
     private const byte Incomplete = 1;
+    private const byte Dropped = 2;
 
     private readonly IdAllocator _ids = new(1);
 
@@ -94,7 +95,10 @@ internal sealed class SlotTable(PageStore store)
     internal void Write(TreeNode node)
     {
         Span<byte> slot = Clear(node.Id);
-        (slot[0], slot[1]) = ((byte)node.Kind, node.IsIncomplete ? Incomplete : (byte)0);
+        (slot[0], slot[1]) = (
+            (byte)node.Kind,
+            (byte)((node.IsIncomplete ? Incomplete : 0) | (node.IsDropped ? Dropped : 0))
+        );
         BinaryPrimitives.WriteUInt16LittleEndian(slot[2..], node.Attributes.Mode);
         BinaryPrimitives.WriteInt32LittleEndian(slot[4..], node.Parent);
         BinaryPrimitives.WriteUInt32LittleEndian(slot[8..], node.Attributes.User);
@@ -135,6 +139,7 @@ internal sealed class SlotTable(PageStore store)
         new(id, (TreeEntryKind)slot[0])
         {
             IsIncomplete = (slot[1] & Incomplete) != 0,
+            IsDropped = (slot[1] & Dropped) != 0,
             Parent = BinaryPrimitives.ReadInt32LittleEndian(slot[4..]),
             Attributes = new EntryAttributes(
                 BinaryPrimitives.ReadUInt16LittleEndian(slot[2..]),

@@ -31,6 +31,11 @@ internal sealed class TreeContent(TreeEntry entry, IPageSource pages, Extent[] e
         return total;
     }
 
+    public long FindData(long offset) =>
+        ExtentList.Search(extents, (uint)(offset / pages.PageSize)) is var at && at < extents.Length
+            ? Math.Max(offset, (long)extents[at].Block * pages.PageSize)
+            : long.MaxValue;
+
     // Reads up to the end of a hole, an extent or a partial block.
     private int ReadRun(long offset, Span<byte> to)
     {

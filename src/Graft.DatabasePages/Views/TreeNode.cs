@@ -28,6 +28,8 @@ internal sealed record TreeNode(int Id, TreeEntryKind Kind)
 
     internal bool IsIncomplete { get; init; }
 
+    internal bool IsDropped { get; init; }
+
     /// <summary>The ID of a database's file in the store.</summary>
     internal int StoreFile { get; init; }
 

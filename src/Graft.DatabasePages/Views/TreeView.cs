@@ -80,7 +80,10 @@ internal sealed record TreeView
             node.Kind == TreeEntryKind.Database ? Files[node.StoreFile].Bytes : node.Size,
             node.Version,
             node.IsIncomplete
-        );
+        )
+        {
+            IsDropped = node.IsDropped,
+        };
 
     internal TreePath PathOf(TreeNode node)
     {

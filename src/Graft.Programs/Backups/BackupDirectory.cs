@@ -97,7 +97,7 @@ internal sealed class BackupDirectory : IDisposable
             }
 
             Check(result, relative);
-            LocalStatus status = raw.ToLocal();
+            LocalStatus status = raw.ToLocal(raw.Device);
             EntryAttributes attributes = status.Attributes with
             {
                 User = TreeItem.InheritedOwner,

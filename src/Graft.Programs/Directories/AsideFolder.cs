@@ -52,7 +52,7 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
     /// <inheritdoc cref="ILocalTree.SetAside"/>
     internal void Add(LinuxLocalTree source, TreePath path, bool isUnconfirmed)
     {
-        using var folder = new LinuxLocalTree([new ProgramRoot(Name, _path)]);
+        using var folder = new LinuxLocalTree([new ProgramRoot(Name, _path)], isReplicated: false);
         string minute = time.GetUtcNow().ToString("yyyyMMdd'T'HHmm'Z'", CultureInfo.InvariantCulture);
         TreePath batch;
         TreePath target;

@@ -57,6 +57,7 @@ internal sealed class DirectoryRun : IDisposable
     /// <param name="fail">Ends the run for the given reason.</param>
     internal void Start(Action<TreePath> foreign, Action<string> fail)
     {
+        Sync.IdentifyDatabases();
         Sync.Wake = Wake;
         Sync.Replaced = root =>
         {

@@ -70,6 +70,26 @@ internal static unsafe class FileCalls
         return Call(Number.FileSystemStatus, descriptor, (nint)status) == 0 ? status[0] : 0;
     }
 
+    /// <inheritdoc cref="ILocalFile.FindData"/>
+    internal static long FindData(int descriptor, long offset)
+    {
+        // SEEK_DATA fails with ENXIO if only a hole follows (lseek(2)).
+        const int SeekData = 3;
+        const int NoData = 6;
+        long found = Linux.Call((SystemCall)Number.Seek, descriptor, (nint)offset, SeekData);
+        return found >= 0 ? found
+            : Linux.Error == NoData ? long.MaxValue
+            : offset;
+    }
+
+    /// <summary>Returns whether a descriptor has a priority event, without waiting (poll(2)).</summary>
+    internal static bool HasPriorityEvent(int descriptor)
+    {
+        const int Priority = 2;
+        int* request = stackalloc int[] { descriptor, Priority };
+        return Call(Number.Poll, (nint)request, 1) != 0;
+    }
+
     internal static int ReadNames(int directory, List<byte[]> names)
     {
         // The layout of struct linux_dirent64 (getdents(2)).
@@ -264,10 +284,11 @@ internal static unsafe class FileCalls
 
         internal bool IsSameFile(in RawStatus other) => (Device, Inode) == (other.Device, other.Inode);
 
-        internal LocalStatus ToLocal() =>
+        /// <summary>Converts the metadata. A file on another device than its root's gets a distinct number.</summary>
+        internal LocalStatus ToLocal(ulong rootDevice) =>
             new(
                 Kind,
-                Inode,
+                Device == rootDevice ? Inode : Inode ^ ulong.RotateRight(Device, 32),
                 _size,
                 new EntryAttributes((ushort)(Mode & 0xFFF), _user, _group, ToNs(_modifiedSeconds, _modifiedNs)),
                 ToNs(_changedSeconds, _changedNs),
@@ -284,6 +305,8 @@ internal static unsafe class FileCalls
         Read = 0,
         Close = 3,
         FileStatus = 5,
+        Poll = 7,
+        Seek = 8,
         FileControl = 72,
         FileSystemStatus = 138,
         ReadDirectory = 217,

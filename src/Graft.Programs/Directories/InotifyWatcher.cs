@@ -18,15 +18,19 @@ internal sealed class InotifyWatcher : IFileWatcher
 
     private readonly LinuxLocalTree _tree;
     private readonly byte[] _buffer = new byte[64 << 10];
+    private readonly MountWatcher _mounts;
     private int _descriptor;
 
     internal InotifyWatcher(LinuxLocalTree tree)
     {
+        _mounts = new MountWatcher(tree.FindTreePath);
         (_tree, _descriptor) = (tree, FileCalls.CreateWatcher());
         if (_descriptor < 0)
         {
+            string reason = Linux.Describe(Linux.Error);
+            _mounts.Dispose();
             throw new IOException(
-                $"Could not watch the application's directories (inotify_init): {Linux.Describe(Linux.Error)}. "
+                $"Could not watch the application's directories (inotify_init): {reason}. "
                     + "Raise the limit with sysctl fs.inotify.max_user_instances."
             );
         }
@@ -34,6 +38,7 @@ internal sealed class InotifyWatcher : IFileWatcher
 
     public void Dispose()
     {
+        _mounts.Dispose();
         if (_descriptor >= 0)
         {
             FileCalls.Close(_descriptor);
@@ -85,6 +90,7 @@ internal sealed class InotifyWatcher : IFileWatcher
                 rest = rest[(HeaderBytes + name.Length)..];
             }
         } while (_buffer.Length - length <= HeaderBytes + TreePath.NameBytesMax + 1);
+        _mounts.Drain(events);
     }
 
     // A truncation that also changes the mode has both IN_MODIFY and IN_ATTRIB.
@@ -99,7 +105,6 @@ internal sealed class InotifyWatcher : IFileWatcher
                 0x80 => FileEventKind.MovedTo,
                 0x100 => FileEventKind.Created,
                 0x200 => FileEventKind.Deleted,
-                0x2000 => FileEventKind.Unmounted,
                 0x4000 => FileEventKind.Overflow,
                 0x8000 => FileEventKind.WatchRemoved,
                 _ => null,

@@ -6,8 +6,9 @@ namespace Graft.Programs;
 
 /// <summary>An open regular file in a replicated directory.</summary>
 /// <param name="descriptor">The descriptor, which this object owns.</param>
+/// <param name="rootDevice">The device of the replicated directory.</param>
 /// <param name="describe">Returns the file's path, for messages.</param>
-internal sealed class LinuxFile(int descriptor, Func<string> describe) : ILocalFile
+internal sealed class LinuxFile(int descriptor, ulong rootDevice, Func<string> describe) : ILocalFile
 {
     private readonly SafeFileHandle _handle = new(descriptor, ownsHandle: true);
 
@@ -15,7 +16,7 @@ internal sealed class LinuxFile(int descriptor, Func<string> describe) : ILocalF
 
     public LocalStatus Stat() =>
         FileCalls.Stat(descriptor, out FileCalls.RawStatus status) == 0
-            ? status.ToLocal()
+            ? status.ToLocal(rootDevice)
             : throw new IOException($"Could not examine {describe()}: {Linux.Describe(Linux.Error)}.");
 
     public int Read(long offset, Span<byte> to)
@@ -35,6 +36,8 @@ internal sealed class LinuxFile(int descriptor, Func<string> describe) : ILocalF
             throw Describe("read", exception);
         }
     }
+
+    public long FindData(long offset) => FileCalls.FindData(descriptor, offset);
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {

@@ -15,16 +15,17 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     private const int OwnerOnlyDirectory = 0x1C0;
     private const int DirectoryFlags = FileCalls.DirectoryOnly | FileCalls.DoNotFollow;
 
-    // The statfs(2) types of NFS, SMB, CIFS, SMB2 and CephFS. Their inotify misses changes, and nodes may share them.
-    private static readonly long[] NetworkFileSystems = [0x6969, 0x517B, 0xFF534D42, 0xFE534D42, 0x00C36400];
-
     private readonly Dictionary<TreePath, Root> _roots = [];
     private readonly WriterSearch _writers = new();
+    private readonly SharedFileSystems? _shared;
 
     /// <summary>Opens and locks the directories, and creates missing ones.</summary>
+    /// <param name="roots">The directories.</param>
+    /// <param name="isReplicated">Whether the directories must be on local file systems.</param>
     /// <exception cref="IOException">A directory can't be used. The message gives the reason.</exception>
-    internal LinuxLocalTree(IEnumerable<ProgramRoot> roots)
+    internal LinuxLocalTree(IEnumerable<ProgramRoot> roots, bool isReplicated = true)
     {
+        _shared = isReplicated ? new SharedFileSystems() : null;
         try
         {
             foreach (ProgramRoot root in roots)
@@ -62,14 +63,14 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         _roots[path.Root].Path + Encoding.UTF8.GetString(path.Bytes.Span[path.Root.Bytes.Length..]);
 
     public LocalStatus Stat(TreePath path) =>
-        TryStat(path, out FileCalls.RawStatus status) ? status.ToLocal() : default;
+        TryStat(path, out FileCalls.RawStatus status) ? status.ToLocal(_roots[path.Root].Device) : default;
 
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
         using Descriptor opened = Open(directory, FileCalls.ReadOnly | DirectoryFlags, "list");
-        if (opened.IsValid && NetworkFileSystems.Contains(FileCalls.FileSystemType(opened.Number)))
+        if (opened.IsValid && _shared?.Check(opened.Number, () => Describe(directory)) is { } problem)
         {
-            throw new IOException($"{Describe(directory)} is on a network file system, which Graft can't replicate.");
+            throw new IOException(problem);
         }
 
         List<byte[]> names = [];
@@ -100,7 +101,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         const int OwnerReads = 0x100;
         flags |= status.Size == 0 && !isWritable && (status.Attributes.Mode & OwnerReads) == 0 ? Linux.PathOnly : 0;
         Descriptor opened = Open(path, flags, isWritable ? "write" : "read");
-        LinuxFile? file = opened.IsValid ? new LinuxFile(opened.Number, () => Describe(path)) : null;
+        LinuxFile? file = opened.IsValid ? ToFile(opened, path) : null;
         if (file is not null && file.Stat().Kind != LocalKind.File)
         {
             file.Dispose();
@@ -113,7 +114,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public ILocalFile Create(TreePath path)
     {
         Descriptor created = Open(path, Linux.ReadWrite | Linux.CreateNew, "create", OwnerOnlyFile);
-        return created.IsValid ? new LinuxFile(created.Number, () => Describe(path)) : throw Failure("create", path);
+        return created.IsValid ? ToFile(created, path) : throw Failure("create", path);
     }
 
     public void CreateDirectory(TreePath path)
@@ -208,6 +209,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         {
             using var opened = new Descriptor(OpenRoot(root.Path), IsOwned: true);
             FileCalls.Replace(root.Descriptor, opened.Number);
+            root.Device = DeviceOf(root.Descriptor);
         }
 
         return replaced.Length > 0;
@@ -251,6 +253,20 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         return current;
     }
 
+    /// <summary>Translates a resolved absolute path below a root, and returns null for any other.</summary>
+    internal TreePath? FindTreePath(byte[] path)
+    {
+        foreach ((TreePath name, Root root) in _roots)
+        {
+            if (path.AsSpan().StartsWith(root.Bytes) && path.AsSpan(root.Bytes.Length) is [TreePath.Separator, _, ..])
+            {
+                return name.Child(path.AsSpan(root.Bytes.Length + 1));
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Describes the failure of the last system call.</summary>
     internal IOException Failure(string action, TreePath path)
     {
@@ -260,7 +276,13 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     private static ReadOnlySpan<byte> NameOf(TreePath path) => path.IsRoot ? "."u8 : path.Name.Span;
 
-    private static int OpenRoot(string path)
+    private static ulong DeviceOf(int descriptor) =>
+        FileCalls.Stat(descriptor, out FileCalls.RawStatus status) == 0 ? status.Device : 0;
+
+    private LinuxFile ToFile(Descriptor opened, TreePath path) =>
+        new(opened.Number, _roots[path.Root].Device, () => Describe(path));
+
+    private int OpenRoot(string path)
     {
         try
         {
@@ -274,8 +296,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         int root = FileCalls.Open(FileCalls.WorkingDirectory, Encoding.UTF8.GetBytes(path), FileCalls.DirectoryOnly);
         string? problem =
             root < 0 ? $"Could not open the directory {path}: {Linux.Describe(Linux.Error)}."
-            : NetworkFileSystems.Contains(FileCalls.FileSystemType(root))
-                ? $"{path} is on a network file system, where Graft can't detect all changes. Use a local disk."
+            : _shared?.Check(root, () => path) is { } shared ? shared
             : !FileCalls.TryLock(root)
                 ? $"Another Graft node is using the directory {path}. Each node needs its own copy of the directory."
             : null;
@@ -332,5 +353,8 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         }
     }
 
-    private sealed record Root(string Path, byte[] Bytes, int Descriptor);
+    private sealed record Root(string Path, byte[] Bytes, int Descriptor)
+    {
+        internal ulong Device { get; set; } = DeviceOf(Descriptor);
+    }
 }

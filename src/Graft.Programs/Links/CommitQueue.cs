@@ -47,8 +47,8 @@ internal sealed class CommitQueue(
     private string? _refusal;
     private bool _hasAuditFailed;
 
-    // Whether no commit has been accepted since the supervisor announced the database.
-    private bool _awaitsFirstCommit;
+    // Whether the directories may still replicate the database as an ordinary file.
+    private bool _awaitsPromotion;
 
     internal string Name => name;
 
@@ -108,7 +108,7 @@ internal sealed class CommitQueue(
             case SupervisorMessage.Database:
                 var database = DatabaseMessage.Read(message.Body.Span);
                 (_pageSize, _ownership) = (database.PageSize, database.Ownership);
-                _awaitsFirstCommit = true;
+                _awaitsPromotion = true;
                 return SendOwnershipAsync();
             case SupervisorMessage.Dropped:
                 return DropAsync();
@@ -143,6 +143,12 @@ internal sealed class CommitQueue(
 
     private async ValueTask<bool> SendPartAsync(ReceivedSupervisorMessage message, CancellationToken ended)
     {
+        if (_awaitsPromotion && _refusal is null && databases is { Barrier: { } files, Hints: { } hints })
+        {
+            _refusal = await DatabasePromotion.CompleteAsync(files, hints, _path, ended);
+            _awaitsPromotion = _refusal is not null;
+        }
+
         bool isLast = message.IsYes;
         bool hasSameSize = false;
         var part = ReceivedPages.Read(message.Buffer, _pageSize);
@@ -186,12 +192,6 @@ internal sealed class CommitQueue(
         if (refusal is null)
         {
             _observer.Commit(size);
-            if (_awaitsFirstCommit)
-            {
-                _awaitsFirstCommit = false;
-                databases.Hints?.Add(FileHint.Replicated, 0, _path);
-            }
-
             if (!await SendOwnershipAsync())
             {
                 return false;

@@ -63,7 +63,14 @@ internal sealed class CommitRouter(
         if (message.Kind == SupervisorMessage.Database)
         {
             ReadOnlyMemory<byte> reported = DatabaseMessage.Read(message.Body.Span).Name;
-            await BindAsync(position, NameOf(position, Encoding.UTF8.GetString(reported.Span)));
+            string name = NameOf(position, Encoding.UTF8.GetString(reported.Span));
+            if (message.IsYes)
+            {
+                // The file is empty, and its first transaction is about to write it.
+                databases.Hints?.Add(FileHint.Promoted, 0, TreePath.Of(name));
+            }
+
+            await BindAsync(position, name);
         }
 
         CommitQueue queue = _queues[position]?.Queue
@@ -83,7 +90,6 @@ internal sealed class CommitRouter(
 
     private async Task BindAsync(int position, string name)
     {
-        databases.Hints?.Add(FileHint.Promoted, 0, TreePath.Of(name));
         for (int other = 0; other < _queues.Length; other++)
         {
             // End the position's previous database, and this database's queue at its previous position.

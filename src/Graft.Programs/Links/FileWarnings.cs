@@ -66,7 +66,8 @@ internal sealed class FileWarnings(ILogger logger)
             Finding.OtherDatabase => $"The application opened the SQLite database {subject}, which is not replicated. "
                 + $"To replicate it, add --database {subject} on all machines.",
             Finding.OtherFolder => $"The application writes files in {subject}. These files are not replicated. "
-                + "If they must survive a failover, add --files DIR on all machines.",
+                + "If they must survive a failover, add --files DIR on all machines. If they are temporary, "
+                + "--exclude DIR hides this message.",
             Finding.Limitation => subject,
         };
     }

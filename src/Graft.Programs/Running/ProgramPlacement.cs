@@ -175,20 +175,27 @@ internal sealed class ProgramPlacement(
         );
         foreach (MachineFiles other in all.Where(machine => machine.Node != node.Id && machine.Has(name)))
         {
+            if (IsDirectory(name))
+            {
+                // Packages install the same files on all machines. That machine warns if it finds a difference.
+                Log.Tells(
+                    logger,
+                    $"{other.Address} also has files in {name}. Any that differ will be moved aside there."
+                );
+                continue;
+            }
+
             Log.Warns(
                 logger,
-                IsDirectory(name)
-                    ? $"{other.Address} also has files in {name}, which will not be used. Those that differ will be "
-                        + "moved aside on that machine."
-                    : $"{other.Address} also has a file named {name}, which will not be used. If the contents "
-                        + "differ, that file will be moved aside when the application starts on that machine."
+                $"{other.Address} also has a file named {name}, which will not be used. If the contents differ, that "
+                    + "file will be moved aside when the application starts on that machine."
             );
         }
     }
 
     private bool IsDirectory(string name) => options.Roots.Any(root => root.Name == name);
 
-    // A directory whose import was interrupted counts as missing, so that the import is repeated.
+    // A directory that was dropped, or whose import was interrupted, counts as missing, so that it is imported again.
     private async Task<(
         string[] Databases,
         string[] Directories,
@@ -214,7 +221,9 @@ internal sealed class ProgramPlacement(
                 string[] NamesOf(TreeEntryKind kind) =>
                     [
                         .. roots
-                            .Where(root => root.Entry.Kind == kind && !root.Entry.IsIncomplete)
+                            .Where(root =>
+                                root.Entry.Kind == kind && root.Entry is { IsIncomplete: false, IsDropped: false }
+                            )
                             .Select(static root => new TreePath(root.Name).ToString()),
                     ];
             },

@@ -335,6 +335,7 @@ internal sealed class ProgramRunner(
         using PageSource? source = await _writer.OpenSourceAsync(run, leading);
         if (source is not null)
         {
+            await DroppedRoots.MarkAsync(run, source.Tree, options.Roots);
             await DatabaseMoves.ApplyAsync(run, DatabaseMoves.FindLeaving(source.Tree, options));
             await DatabaseMoves.ApplyAsync(
                 run,

@@ -144,7 +144,8 @@ internal sealed partial class DatabaseGuard
     private bool IsIdle => _exchange.Purpose == Purpose.None;
 
     /// <summary>Tells the node that the file is a database.</summary>
-    internal void Announce() => _reports.Announce(_ledger.PageSize, _main.Ownership);
+    internal void Announce() =>
+        _reports.Announce(_ledger.PageSize, _main.Ownership, !IsReplicated && _files.Length(FileRole.Main) == 0);
 
     /// <summary>Sends pending parts. Call this when the node can accept messages again.</summary>
     internal void Send()

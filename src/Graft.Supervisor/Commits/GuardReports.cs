@@ -24,12 +24,16 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     internal bool IsForeign { get; private set; }
 
     /// <summary>Sends the database's name, page size and ownership, unless the node already has them.</summary>
-    internal void Announce(int pageSize, FileOwnership ownership)
+    /// <param name="pageSize">The page size, or 0 if it isn't known yet.</param>
+    /// <param name="ownership">The main file's mode and owner.</param>
+    /// <param name="isEmpty">Whether the file has no contents that the node must replicate first.</param>
+    internal void Announce(int pageSize, FileOwnership ownership, bool isEmpty = false)
     {
         if (!settings.IsOldNode && _announced != (pageSize, ownership))
         {
             _announced = (pageSize, ownership);
-            Post(SupervisorMessage.Database, new DatabaseMessage(pageSize, ownership, settings.Name).Encode());
+            byte[] body = new DatabaseMessage(pageSize, ownership, settings.Name).Encode();
+            Post(SupervisorMessage.Database, body, flags: isEmpty ? MessageHeader.Yes : 0);
         }
     }
 
@@ -105,6 +109,6 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
         }
     }
 
-    private void Post(SupervisorMessage kind, byte[] body, ulong number = 0) =>
-        node.Post(new MessageHeader(body.Length, (byte)kind, settings.Position, 0, number), body);
+    private void Post(SupervisorMessage kind, byte[] body, ulong number = 0, int flags = 0) =>
+        node.Post(new MessageHeader(body.Length, (byte)kind, settings.Position, (ushort)flags, number), body);
 }

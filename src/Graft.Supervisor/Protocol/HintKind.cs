@@ -17,4 +17,7 @@ internal enum HintKind : ushort
     Removing = 4,
     Promoted = 5,
     Released = 6,
+
+    /// <summary>The process calls <c>ftruncate</c> on the file.</summary>
+    Truncating = 7,
 }

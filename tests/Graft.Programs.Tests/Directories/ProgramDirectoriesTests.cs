@@ -148,11 +148,13 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
     {
         _first.Write("session", "1");
         _first.Write("other", "2");
+        _first.Write("moved/file", "3");
         await _first.StartAsync();
 
         _first.Hint(FileHint.Removing, "session");
         File.Delete(_first["session"]);
         File.Delete(_first["other"]);
+        Directory.Move(_first["moved"], Path.Join(_first.Home, "moved"));
         await _first.CommitAsync();
         (string? session, string? other) = (ReadTree("session"), ReadTree("other"));
         Task stopping = _first.StopAsync();
@@ -160,7 +162,7 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         await stopping;
 
         Assert.Equal((null, "2"), (session, other));
-        Assert.Equal("2", ReadTree("other"));
+        Assert.Equal(("2", "3"), (ReadTree("other"), ReadTree("moved/file")));
     }
 
     [Fact]
@@ -310,32 +312,47 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
     [Theory]
     [InlineData("a.db", "b.db", "b.db")]
     [InlineData("old/a.db", "new", "new/a.db")]
-    public async Task A_renamed_database_keeps_its_old_name_until_the_new_one_is_replicated(
+    [InlineData("a.db", "existing.db", "existing.db")]
+    [InlineData("upload.tmp", "b.db", "b.db")]
+    public async Task A_renamed_file_is_never_missing_while_it_becomes_a_database(
         string before,
         string target,
         string after
     )
     {
+        string[] databases = before == "upload.tmp" ? ["existing.db"] : ["existing.db", before];
+        _first.Write("existing.db", "database");
         _first.Write(before, "database");
         await _first.StartAsync();
-        _first.Hint(FileHint.Promoted, before);
-        await CommitPageAsync($"data/{before}");
-        _first.Hint(FileHint.Replicated, before);
-        await _first.CommitAsync();
+        foreach (string database in databases)
+        {
+            Assert.Null(await PromoteAsync(database));
+            await CommitPageAsync($"data/{database}");
+        }
 
+        string? replicated = ReadTree(before);
+        _first.Write(before, "renamed");
         _first.Hint(FileHint.Released, before);
+        _first.Hint(FileHint.Released, target);
+        _log.Applying = static _ => throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
+        File.Delete(_first[target]);
         Directory.Move(_first[before.Split('/')[0]], _first[target]);
-        _first.Hint(FileHint.Promoted, after);
-        await _first.CommitAsync();
-        bool isKept = IsInTree(before) || IsInTree(after);
-        await CommitPageAsync($"data/{after}");
-        _first.Hint(FileHint.Replicated, after);
-        await _first.CommitAsync();
+        _first.Write(before, "the old name is reused");
+        string? refusal = await PromoteAsync(after);
+        string? afterRefusal = ReadTree(before);
+        _log.Applying = null;
+        Assert.Null(await PromoteAsync(after));
 
-        Assert.True(isKept, "The tree must have the database under one of its names.");
-        Assert.Equal([TreePath.Of($"data/{after}")], _log.Machine.Tree.ListDatabases());
+        Assert.Equal((true, replicated), (refusal is not null, afterRefusal));
+        Assert.Equal(("renamed", "the old name is reused"), (ReadTree(after), ReadTree(before)));
 
-        bool IsInTree(string path) => _log.Machine.Tree.TryFind(TreePath.Of($"data/{path}"), out _);
+        ValueTask<string?> PromoteAsync(string path) =>
+            DatabasePromotion.CompleteAsync(
+                _first.Sync,
+                _first.Sync,
+                TreePath.Of($"data/{path}"),
+                CancellationToken.None
+            );
     }
 
     [Fact]
@@ -408,6 +425,67 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         await (tail.Length > 0 ? _first.StopAsync() : Task.CompletedTask);
 
         Assert.Equal(edited, _log.Read("data/table"));
+    }
+
+    [Fact]
+    public async Task A_rewrite_after_a_truncation_is_replicated_before_the_next_commit()
+    {
+        _first.Write("table", Draw(Large));
+        await _first.StartAsync();
+        byte[] edited = [.. "edit"u8, .. Draw(Large).AsSpan(4), .. "appended"u8];
+
+        _first.Hint(FileHint.OpenedToAppend, "table");
+        _first.Hint(FileHint.Truncating, "table");
+        _first.Write("table", edited);
+        await _first.CommitAsync();
+
+        Assert.Equal(edited, _log.Read("data/table"));
+    }
+
+    // Reading the holes would take several minutes.
+    [Fact]
+    public async Task The_holes_of_a_sparse_file_are_skipped()
+    {
+        const long Middle = 400L << 30;
+        await _first.StartAsync();
+        using (Microsoft.Win32.SafeHandles.SafeFileHandle disk = OpenToWrite("disk"))
+        {
+            RandomAccess.SetLength(disk, 2 * Middle);
+            await RandomAccess.WriteAsync(disk, Draw(5000), Middle + 1, TestContext.Current.CancellationToken);
+        }
+
+        await _first.CommitAsync();
+        await _first.StopAsync();
+        await _second.StartAsync();
+
+        using Microsoft.Win32.SafeHandles.SafeFileHandle copy = File.OpenHandle(_second["disk"]);
+        byte[] found = new byte[5000];
+        await RandomAccess.ReadAsync(copy, found, Middle + 1, TestContext.Current.CancellationToken);
+        Assert.Equal(2 * Middle, RandomAccess.GetLength(copy));
+        Assert.Equal(Draw(5000), found);
+    }
+
+    [Fact]
+    public async Task A_directory_that_is_added_again_keeps_the_changes_of_both_periods()
+    {
+        Array.ForEach(["edited", "deleted", "outdated"], name => _first.Write(name, "old"));
+        await _first.StartAsync();
+        await _first.StopAsync();
+        await _second.StartAsync();
+        _second.Write("outdated", "replicated later");
+        _second.Write("unseen/file", "replicated later");
+        await _second.StopAsync();
+
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+        _first.Write("edited", "while dropped");
+        _first.Write("added", "while dropped");
+        File.Delete(_first["deleted"]);
+        await _first.StartAsync();
+
+        Assert.Equal(["added File", "edited File", "outdated File", "unseen Directory"], ListTree());
+        Assert.Equal(("while dropped", "while dropped"), (ReadTree("added"), ReadTree("edited")));
+        Assert.Equal(("replicated later", "replicated later"), (_first.Read("outdated"), _first.Read("unseen/file")));
+        Assert.Empty(_first.ReadAside());
     }
 
     [Fact]

@@ -113,19 +113,31 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     }
 
     [Fact]
-    public async Task A_promoted_database_counts_as_replicated_after_its_first_accepted_commit()
+    public async Task A_file_with_contents_is_promoted_only_after_a_barrier_even_if_its_pages_are_unchanged()
     {
         var database = new DatabaseMessage(Transaction.PageSize, new(0x180, 33, 34), Encoding.UTF8.GetBytes(Name));
         _hints.Clear();
         _barrierFailure = "The disk is full.";
 
         await SendAsync(SupervisorMessage.Database, 0, database.Encode());
-        Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last, (1, _first), (2, _second)));
+        Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (1, _first), (2, _second)));
         FileHint[] afterRefusal = [.. _hints];
+        _barrierFailure = null;
         Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (1, _first), (2, _second)));
 
-        Assert.Equal([FileHint.Promoted], afterRefusal);
-        Assert.Equal([FileHint.Promoted, FileHint.Replicated], _hints);
+        Assert.Empty(afterRefusal);
+        Assert.Equal([FileHint.Promoted], _hints);
+    }
+
+    [Fact]
+    public async Task An_empty_file_is_promoted_before_its_first_transaction()
+    {
+        var database = new DatabaseMessage(0, new(0x180, 33, 34), "data/new.db"u8.ToArray());
+        _hints.Clear();
+
+        await SendAsync(SupervisorMessage.Database, MessageHeader.Yes, database.Encode());
+
+        Assert.Equal([FileHint.Promoted], _hints);
     }
 
     [Fact]

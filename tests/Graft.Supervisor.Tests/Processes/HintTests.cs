@@ -28,6 +28,7 @@ public sealed class HintTests : IDisposable
                 with open("current/a/../a/new", "x") as file: os.fsync(file)
                 os.symlink("a/target", "current/dangling")
                 open("current/dangling", "a").close()
+                with open("current/a/table", "a+") as file: file.truncate(0)
                 open("current/skipped.log", "w").close()
                 directory = os.open("volume/site/a", os.O_RDONLY)
                 os.rename("new", "renamed", src_dir_fd=directory, dst_dir_fd=directory)
@@ -46,6 +47,8 @@ public sealed class HintTests : IDisposable
                 "Opened site/a/new",
                 "Synced site/a/new",
                 "OpenedToAppend site/a/target",
+                "OpenedToAppend site/a/table",
+                "Truncating site/a/table",
                 "Removing site/a/new",
                 "Removing site/dangling",
                 "Removing site/b",

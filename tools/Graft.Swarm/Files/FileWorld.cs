@@ -14,10 +14,14 @@ namespace Graft.Swarm;
 /// The application acts between any two of Graft's calls. Runs end cleanly or by a crash, disks fill up, and an
 /// operator edits files on the standby (docs/internals/simulation.md).
 /// </remarks>
-internal sealed class FileWorld
+internal sealed partial class FileWorld
 {
     private const int Runs = 4;
     private const int CallsMax = 200_000;
+
+    // An application waits for its commits, so it can't produce them faster than the node decides them.
+    private const int MessagesMax = 30;
+    private const int SweepMilliseconds = 600_000;
 
     private static readonly TreePath Root = TreePath.Of(ModelFileSystem.RootName);
 
@@ -28,6 +32,7 @@ internal sealed class FileWorld
     private readonly Machine[] _machines;
     private readonly int _interleaving;
     private readonly int _refusals;
+    private readonly int _databases;
 
     // The contents that the tree has ever had.
     private readonly HashSet<ulong> _replicated = [];
@@ -48,8 +53,11 @@ internal sealed class FileWorld
         _refusals = _random.Chance(250) ? 40 : 0;
         int queue = _random.Chance(200) ? _random.Next(4, 20) : int.MaxValue;
         int watches = _random.Chance(100) ? _random.Next(0, 3) : int.MaxValue;
+        _databases = _random.Chance(500) ? 100 : 0;
         _machines = [new Machine(Create()), new Machine(Create())];
-        Options = $"interleaving {_interleaving}, refusals {_refusals}, queue {queue}, watches {watches}";
+        Options =
+            $"interleaving {_interleaving}, refusals {_refusals}, queue {queue}, watches {watches}, "
+            + $"databases {_databases}";
 
         ModelFileSystem Create() => new(_clock) { QueueLimit = queue, WatchLimit = watches };
     }
@@ -62,6 +70,8 @@ internal sealed class FileWorld
 
     /// <summary>The number of commits that passed their barrier.</summary>
     internal long Commits { get; private set; }
+
+    private bool HasFaults => _refusals > 0 || _commandsUntilCrash <= 0;
 
     /// <summary>Runs the simulation, which never leaves the calling thread.</summary>
     /// <exception cref="InvalidOperationException">An invariant was violated.</exception>
@@ -120,10 +130,18 @@ internal sealed class FileWorld
         }
 
         Mirror(active, isFull: true);
+        List<ModelInode> rebuilt = RebuildDatabases(active);
         using var sync = new DirectorySync(active.Context!, run);
         ModelCheck.True(await sync.BeginAsync(CancellationToken.None) is null, "a run must begin");
-        var application = new ModelApplication(active.Files, _random, Note) { SettingsVersions = _settings };
-        _run = new ActiveRun(active, sync, application);
+        var application = new ModelApplication(active.Files, _random, Note)
+        {
+            SettingsVersions = _settings,
+            DatabaseShare = _databases,
+            IsCommitWaiting = () => _run?.Waiting is not null,
+        };
+        rebuilt.ForEach(application.AddDatabase);
+        sync.IdentifyDatabases();
+        _run = new ActiveRun(active, sync, application, run);
         _commandsUntilCrash = _random.Chance(400) ? _random.Next(1, 60) : int.MaxValue;
         active.Files.Interleave = Interleave;
         for (int turns = _random.Next(10, 60); turns > 0 && _commandsUntilCrash > 0; turns--)
@@ -131,6 +149,8 @@ internal sealed class FileWorld
             await TurnAsync(_run, standby);
         }
 
+        // The node processes all of the supervisor's messages before a run ends.
+        await WorkAsync(_run, isDue: false);
         (active.Files.Interleave, _run) = (null, null);
         _confirmed.Clear();
         application.Exit();
@@ -140,6 +160,7 @@ internal sealed class FileWorld
         if (!isClean && _random.Chance(500))
         {
             active.Context!.Manifest.Heartbeat(active.Context.NowNs);
+            Array.ForEach([.. application.Databases], active.Files.Delete);
             Boot(active);
             return;
         }
@@ -148,8 +169,12 @@ internal sealed class FileWorld
         active.Mirror = new TreeMirror(active.Context!);
         if (isClean)
         {
-            CheckEqual(active, "after a clean stop, the tree must equal the directory");
+            string[] databases = [.. application.Databases.Select(static file => file.Path)];
+            CheckEqual(active, databases, "after a clean stop, the tree must equal the directory");
         }
+
+        // The digests that protect the files of databases aren't modelled.
+        Array.ForEach([.. application.Databases], active.Files.Delete);
     }
 
     private async Task TurnAsync(ActiveRun run, Machine standby)
@@ -164,19 +189,14 @@ internal sealed class FileWorld
         Deliver();
         _clock.Advance(
             TimeSpan.FromMilliseconds(
-                _random.Chance(20) ? 3000
+                _random.Chance(10) ? SweepMilliseconds
+                : _random.Chance(20) ? 3000
                 : _random.Chance(300) ? 210
                 : 0
             )
         );
         Array.ForEach(_machines, static machine => machine.Context!.Manifest.Heartbeat(machine.Context.NowNs));
-        for (bool isDue = run.Sync.Poll(); isDue || run.Waiting is not null; isDue = false)
-        {
-            Note("work");
-            await run.Sync.WorkAsync(CancellationToken.None);
-            Deliver();
-        }
-
+        await WorkAsync(run, run.Sync.Poll());
         run.Application.MayRename = true;
         if (_random.Chance(100))
         {
@@ -201,12 +221,31 @@ internal sealed class FileWorld
         }
     }
 
+    private async Task WorkAsync(ActiveRun run, bool isDue)
+    {
+        run.Application.MayRename = run.Machine.Files.WatchLimit == int.MaxValue;
+        for (; isDue || run.Waiting is not null || run.Application.Messages.Count > 0; isDue = false)
+        {
+            Note("work");
+            await run.Sync.WorkAsync(CancellationToken.None);
+            if (run.Sync.IsPostponed)
+            {
+                DeliverHints(run);
+            }
+
+            Deliver();
+        }
+
+        await Task.WhenAll(run.Commits);
+        run.Commits.Clear();
+    }
+
     private void Interleave(bool isLocked)
     {
         ModelCheck.True(++_calls < CallsMax, "every round must end");
-        if (_random.Chance(_interleaving))
+        if (_random.Chance(_interleaving) && _run!.Application.Messages.Count < MessagesMax)
         {
-            _run!.Application.Step();
+            _run.Application.Step();
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
         }
 
@@ -225,15 +264,11 @@ internal sealed class FileWorld
         }
 
         _isDelivering = true;
-        while (
-            Decide(run)
-            && run.Application.Messages.TryDequeue(out (FileHint Hint, string Path, FileDependency[]? Commit) message)
-        )
+        while (Decide(run) && run.Application.Messages.TryDequeue(out ModelMessage? message))
         {
-            if (message.Commit is { } files)
+            if (message.Files is not null)
             {
-                Note("barrier");
-                run.Waiting = (run.Sync.WaitAsync(CancellationToken.None).AsTask(), files);
+                run.Commits.Add(CommitAsync(run, message));
             }
             else
             {
@@ -248,9 +283,9 @@ internal sealed class FileWorld
     // Returns false while a commit is waiting.
     private bool Decide(ActiveRun run)
     {
-        if (run.Waiting is not ({ IsCompleted: true } barrier, var files))
+        if (run.Waiting is not ({ IsCompleted: true } barrier, var files, var outcome))
         {
-            return run.Waiting is null;
+            return run.Waiting is null && run.Commits is [] or [.., { IsCompleted: true }];
         }
 
         run.Waiting = null;
@@ -258,23 +293,17 @@ internal sealed class FileWorld
         string? failure = barrier.Result;
 #pragma warning restore VSTHRD002
         Note(failure ?? "confirmed");
-        if (failure is not null)
-        {
-            ModelCheck.True(
-                _refusals > 0 || _commandsUntilCrash <= 0,
-                $"a barrier must not fail without a fault: {failure}"
-            );
-            return true;
-        }
-
-        Commits++;
-        foreach (FileDependency file in files)
+        ModelCheck.True(failure is null || HasFaults, $"a barrier must not fail without a fault: {failure}");
+        Commits += failure is null ? 1 : 0;
+        foreach (FileDependency file in failure is null ? files : [])
         {
             ModelCheck.True(file.IsIn(_log), $"a commit must follow the files that it depends on: {file}");
             _confirmed[file.File] = file;
         }
 
-        return true;
+        // The commit continues here, and may reach another barrier.
+        outcome.SetResult(failure);
+        return Decide(run);
     }
 
     private void OnApplying(ReadOnlyMemory<byte> command)
@@ -354,6 +383,7 @@ internal sealed class FileWorld
             machine.Mirror!.Update(CancellationToken.None);
         }
 
+        ClearDatabasePaths(machine);
         byte[][] kept =
         [
             .. machine
@@ -371,21 +401,24 @@ internal sealed class FileWorld
         );
         if (isFull || !machine.IsEdited)
         {
-            CheckEqual(machine, "the mirror must equal the tree");
+            string[] databases = [.. _log.Machine.Tree.ListDatabases().Select(static path => path.ToString())];
+            CheckEqual(machine, databases, "the mirror must equal the tree");
         }
     }
 
-    private void CheckEqual(Machine machine, string rule)
+    private void CheckEqual(Machine machine, string[] skipped, string rule)
     {
         string[] local =
         [
             .. machine
                 .Files.Root.Walk()
+                .Where(inode => !skipped.Contains(inode.Path, StringComparer.Ordinal))
                 .Select(static inode => Describe(inode.Path, $"{inode.Kind}", inode.Attributes, inode.Data)),
         ];
         string[] tree =
         [
             .. ListTree(Root)
+                .Where(each => !skipped.Contains(each.Path, StringComparer.Ordinal))
                 .Select(each => Describe(each.Path, $"{each.Entry.Kind}", each.Entry.Attributes, _log.Read(each.Path))),
         ];
         ModelCheck.True(
@@ -419,10 +452,17 @@ internal sealed class FileWorld
         internal bool IsEdited { get; set; }
     }
 
-    private sealed record ActiveRun(Machine Machine, DirectorySync Sync, ModelApplication Application)
+    private sealed record ActiveRun(Machine Machine, DirectorySync Sync, ModelApplication Application, PageRun Pages)
     {
         /// <summary>The commit that is waiting for its barrier.</summary>
-        internal (Task<string?> Barrier, FileDependency[] Files)? Waiting { get; set; }
+        internal (
+            Task<string?> Barrier,
+            FileDependency[] Files,
+            TaskCompletionSource<string?> Outcome
+        )? Waiting { get; set; }
+
+        /// <summary>The commits of the current turn, of which only the last can be unfinished.</summary>
+        internal List<Task> Commits { get; } = [];
 
         internal bool HasRefusal { get; set; }
     }

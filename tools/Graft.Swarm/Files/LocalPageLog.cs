@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Graft.Consensus;
 using Graft.DatabasePages;
 using Graft.Storage;
@@ -8,6 +9,9 @@ namespace Graft.Swarm;
 internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
 {
     private readonly PageLog _log;
+
+    // The contents of the versions of ordinary files, which the oracles read after every entry.
+    private readonly ConcurrentDictionary<ulong, byte[]> _versions = [];
     private ulong _index;
 
     private LocalPageLog(TimeProvider time)
@@ -66,9 +70,20 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
     /// <summary>Returns the contents of a file, link or database in the tree, or null.</summary>
     internal byte[]? Read(string path)
     {
-        using ITreeContent? content = Machine.Tree.Open(TreePath.Of(path));
+        var name = TreePath.Of(path);
+        if (Machine.Tree.TryFind(name, out TreeEntry entry) && _versions.TryGetValue(entry.Version, out byte[]? known))
+        {
+            return known;
+        }
+
+        using ITreeContent? content = Machine.Tree.Open(name);
         byte[]? bytes = content is null ? null : new byte[content.Entry.Size];
         content?.Read(0, bytes);
+        if (content?.Entry is { Kind: not TreeEntryKind.Database, Version: var version })
+        {
+            _versions[version] = bytes!;
+        }
+
         return bytes;
     }
 }

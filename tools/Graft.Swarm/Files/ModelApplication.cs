@@ -6,7 +6,7 @@ namespace Graft.Swarm;
 /// <summary>
 /// An application that changes its directory at random, and records which files each commit depends on.
 /// </summary>
-internal sealed class ModelApplication
+internal sealed partial class ModelApplication
 {
     /// <summary>A file that is only ever replaced by renaming a complete file over it.</summary>
     internal const string Settings = "settings";
@@ -42,7 +42,7 @@ internal sealed class ModelApplication
     /// <summary>
     /// The supervisor's messages that the node hasn't processed: hints, and commits with their files.
     /// </summary>
-    internal Queue<(FileHint Hint, string Path, FileDependency[]? Commit)> Messages { get; } = new();
+    internal Queue<ModelMessage> Messages { get; } = new();
 
     /// <summary>Every version of <see cref="Settings"/>.</summary>
     internal required List<byte[]> SettingsVersions { get; init; }
@@ -52,8 +52,20 @@ internal sealed class ModelApplication
     /// </summary>
     internal bool MayRename { get; set; } = true;
 
+    /// <summary>The share of the steps that concern databases in the directory, per thousand.</summary>
+    internal int DatabaseShare { get; init; }
+
+    /// <summary>Returns whether the node has received a commit that it hasn't decided yet.</summary>
+    internal Func<bool> IsCommitWaiting { get; init; } = static () => false;
+
     internal void Step()
     {
+        if (_random.Chance(DatabaseShare))
+        {
+            StepDatabase();
+            return;
+        }
+
         switch (_random.Next(0, 99))
         {
             case < 13:
@@ -89,7 +101,7 @@ internal sealed class ModelApplication
                 break;
             default:
                 _note("commit");
-                Messages.Enqueue((default, "", [.. _finished.Values.Where(static each => !each.File.IsDeleted)]));
+                Messages.Enqueue(new ModelMessage(default, "", ListFinished()));
                 break;
         }
     }
@@ -122,11 +134,13 @@ internal sealed class ModelApplication
         return bytes;
     }
 
-    private void Hint(FileHint hint, string path) => Messages.Enqueue((hint, path, null));
+    private void Hint(FileHint hint, string path) => Messages.Enqueue(new ModelMessage(hint, path));
+
+    private FileDependency[] ListFinished() => [.. _finished.Values.Where(static each => !each.File.IsDeleted)];
 
     private void Finish(ModelInode file)
     {
-        if (file is { Kind: LocalKind.File or LocalKind.Link, IsDeleted: false })
+        if (file is { Kind: LocalKind.File or LocalKind.Link, IsDeleted: false } and not { IsSqlite: true, Data: [] })
         {
             _dependencies.Add(_finished[file] = new FileDependency(file));
         }
@@ -157,7 +171,10 @@ internal sealed class ModelApplication
 
         // Graft can't tell this from a file that was never closed: the close has no event, and the commit overtakes the
         // hint of the new open (docs/internals/directories.md).
-        if (file is { Kind: LocalKind.File } && !(_inherited.Exists(each => each.File == file) && Messages.Count > 0))
+        if (
+            file is { Kind: LocalKind.File, IsSqlite: false }
+            && !(_inherited.Exists(each => each.File == file) && (Messages.Count > 0 || IsCommitWaiting()))
+        )
         {
             // Mixing both kinds of descriptor is another known gap.
             bool isAppend = file.Descriptors.FirstOrDefault()?.IsAppend ?? _random.Chance(300);
@@ -247,9 +264,14 @@ internal sealed class ModelApplication
             && target != inode
             && !inode.Walk().Contains(directory)
             && (target is null || (target.Children.Count == 0 && IsDirectory(target) == IsDirectory(inode)))
+            && TryRelease(inode, target)
         )
         {
             Rename(inode, directory, name);
+            if (DatabaseShare > 0 && _random.Chance(500))
+            {
+                UseAnyDatabase(inode);
+            }
         }
 
         static bool IsDirectory(ModelInode inode) => inode.Kind == LocalKind.Directory;
@@ -258,6 +280,7 @@ internal sealed class ModelApplication
     private void Rename(ModelInode inode, ModelInode directory, string name)
     {
         _note($"rename {inode.Path} to {directory.Path}/{name}");
+        Hint(FileHint.Removing, inode.Path);
         _files.Rename(inode, directory, name);
         Finish(inode);
         _dependencies.RemoveAll(static dependency => dependency.File.IsDeleted);
@@ -266,7 +289,7 @@ internal sealed class ModelApplication
 
     private void Delete()
     {
-        if (PickInode() is not { } top)
+        if (PickInode() is not { } top || !TryRelease(top))
         {
             return;
         }
@@ -300,6 +323,9 @@ internal sealed class FileDependency(ModelInode file)
 {
     private readonly byte[] _data = file.Data;
     private readonly List<string> _names = [file.Path];
+
+    // The contents of a database after each later transaction.
+    private readonly List<byte[]> _later = [];
     private int _stableBytes = file.Data.Length;
     private bool _isRewritten;
 
@@ -315,6 +341,8 @@ internal sealed class FileDependency(ModelInode file)
     public override string ToString() => $"{string.Join(" or ", _names)} with {_stableBytes} of {_data.Length} bytes";
 
     internal void Rewrite(int from) => (_stableBytes, _isRewritten) = (Math.Min(_stableBytes, from), true);
+
+    internal void AddVersion() => _later.Add(file.Data);
 
     internal void AddName()
     {
@@ -332,7 +360,7 @@ internal sealed class FileDependency(ModelInode file)
             && (
                 _isRewritten
                     ? found.AsSpan().StartsWith(_data.AsSpan(0, _stableBytes))
-                    : found.AsSpan().SequenceEqual(_data)
+                    : found.AsSpan().SequenceEqual(_data) || _later.Exists(later => found.AsSpan().SequenceEqual(later))
             )
         );
 }

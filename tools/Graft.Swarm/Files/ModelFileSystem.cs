@@ -39,6 +39,12 @@ internal sealed class ModelFileSystem : ILocalTree
     /// </summary>
     internal Action<bool>? Interleave { get; set; }
 
+    /// <summary>Called with the path before Graft opens a file.</summary>
+    internal Action<string>? Opening { get; set; }
+
+    /// <summary>The number of bytes that Graft has read.</summary>
+    internal long ReadBytes { get; private set; }
+
     /// <summary>The files that were moved aside, and whether each was reported as merely unconfirmed.</summary>
     internal List<(ModelInode File, bool IsUnconfirmed)> Aside { get; } = [];
 
@@ -56,8 +62,11 @@ internal sealed class ModelFileSystem : ILocalTree
 
     public byte[]? ReadLink(TreePath path) => Resolve(path) is { Kind: LocalKind.Link } link ? link.Data : null;
 
-    public ILocalFile? Open(TreePath path, bool isWritable) =>
-        Resolve(path) is { Kind: LocalKind.File } file ? new OpenFile(this, file) : null;
+    public ILocalFile? Open(TreePath path, bool isWritable)
+    {
+        Opening?.Invoke(path.ToString());
+        return Resolve(path) is { Kind: LocalKind.File } file ? new OpenFile(this, file) : null;
+    }
 
     public ILocalFile Create(TreePath path) => new OpenFile(this, Add(path, LocalKind.File));
 
@@ -99,6 +108,10 @@ internal sealed class ModelFileSystem : ILocalTree
             .Select(static process => (FileWriter?)new FileWriter(process, 3))
             .FirstOrDefault();
     }
+
+    /// <summary>Reports a mount or an unmount.</summary>
+    internal void Report(FileEventKind kind, string path) =>
+        _watcher?.Add(new FileEvent(kind, IFileWatcher.Missing, Encoding.UTF8.GetBytes(path), IsDirectory: true, 0));
 
     internal ModelInode? Find(string path) =>
         path.Split('/').Skip(1).Aggregate((ModelInode?)Root, static (at, name) => at?.Children.GetValueOrDefault(name));
@@ -229,8 +242,14 @@ internal sealed class ModelFileSystem : ILocalTree
             system.Interleave?.Invoke(false);
             int length = (int)Math.Clamp(file.Data.Length - offset, 0, to.Length);
             file.Data.AsSpan((int)Math.Min(offset, file.Data.Length), length).CopyTo(to);
+            system.ReadBytes += length;
             return length;
         }
+
+        public long FindData(long offset) =>
+            file.Data.AsSpan((int)Math.Min(offset, file.Data.Length)).IndexOfAnyExcept((byte)0) is >= 0 and int at
+                ? offset + at
+                : long.MaxValue;
 
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
@@ -310,7 +329,7 @@ internal sealed class ModelFileSystem : ILocalTree
             }
         }
 
-        private void Add(FileEvent change)
+        internal void Add(FileEvent change)
         {
             if (_queue.Count >= system.QueueLimit)
             {

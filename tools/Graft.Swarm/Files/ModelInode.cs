@@ -28,6 +28,9 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
     /// <summary>The writable descriptors.</summary>
     internal List<ModelDescriptor> Descriptors { get; } = [];
 
+    /// <summary>Whether only SQLite writes the file.</summary>
+    internal bool IsSqlite { get; set; }
+
     internal string Path => Parent is null ? Name : $"{Parent.Path}/{Name}";
 
     internal LocalStatus Status => new(Kind, Number, Data.Length, Attributes, ChangedNs, 1);

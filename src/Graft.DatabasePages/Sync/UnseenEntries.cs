@@ -1,0 +1,58 @@
+namespace Graft.DatabasePages;
+
+/// <summary>
+/// Finds what the import of a dropped root must leave in the tree, because this machine never had it.
+/// </summary>
+/// <remarks>
+/// While the root wasn't replicated, the application may have moved to a machine with an empty or outdated directory.
+/// The absence of a file there is no deletion, and an older copy is no change.
+/// </remarks>
+internal static class UnseenEntries
+{
+    internal static HashSet<TreePath> Find(SyncContext context, IEnumerable<TreePath> roots)
+    {
+        HashSet<ulong> seen = context.Manifest.ListVersions();
+        HashSet<TreePath> unseen = [];
+        foreach (TreePath root in roots)
+        {
+            Visit(root);
+        }
+
+        return unseen;
+
+        // Returns whether anything inside the directory is kept.
+        bool Visit(TreePath directory)
+        {
+            bool hasUnseen = false;
+
+            // A database precedes its sidecars, which must not be combined with another version of it.
+            foreach ((byte[] name, TreeEntry entry) in context.Tree.List(directory))
+            {
+                TreePath path = directory.Child(name);
+                TreePath database = DatabaseCompanions.DatabaseOf(path);
+                LocalStatus local = context.Local.Stat(path);
+                bool isKept = entry.Kind switch
+                {
+                    TreeEntryKind.Directory => Visit(path),
+                    TreeEntryKind.Database => true,
+                    _ when database != path && context.Tree.TryFind(database, out _) => unseen.Contains(database),
+                    _ => !seen.Contains(entry.Version)
+                        && (local.Kind == LocalKind.Missing || context.Manifest.IsReplicated(path, local)),
+                };
+                hasUnseen |= isKept;
+
+                // Every import skips databases, and a directory on both sides is merged.
+                if (
+                    isKept
+                    && (entry.Kind, local.Kind)
+                        is not ((TreeEntryKind.Database, _) or (TreeEntryKind.Directory, LocalKind.Directory))
+                )
+                {
+                    unseen.Add(path);
+                }
+            }
+
+            return hasUnseen;
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Text;
+using Graft.DatabasePages;
+
+namespace Graft.Programs.Tests.Directories;
+
+/// <summary>Tests the recognition of mounts, with tables in the format of proc_pid_mountinfo(5).</summary>
+public sealed class MountTests
+{
+    [Fact]
+    public void A_line_of_the_mount_table_is_parsed()
+    {
+        var mount = Mount.Parse(@"36 35 8:300 / /srv/my\040app\134040 rw master:1 shared:2 - fuse.sshfs host:/ rw");
+
+        Assert.Equal(
+            (0x10082CUL, @"/srv/my app\040", "fuse.sshfs"),
+            (mount.Device, Encoding.UTF8.GetString(mount.Point), mount.Type)
+        );
+    }
+
+    [Fact]
+    public void A_replaced_bind_mount_is_reported_and_a_renamed_one_is_not()
+    {
+        Mount[] before = Parse("40 1 8:1 /a /data/uploads", "41 1 8:2 / /data/old/disk", "42 1 0:9 / /run");
+        Mount[] after = Parse("40 1 8:1 /b /data/uploads", "41 1 8:2 / /data/new/disk");
+
+        FileEvent[] events = MountWatcher.Compare(before, after, static path =>
+            path.AsSpan().StartsWith("/data/"u8) ? new TreePath(path.AsMemory(1)) : null
+        );
+
+        Assert.Equal(
+            ["Unmounted data/uploads", "Mounted data/uploads"],
+            events.Select(static change => $"{change.Kind} {Encoding.UTF8.GetString(change.Name)}")
+        );
+
+        static Mount[] Parse(params string[] lines) =>
+            [.. lines.Select(static line => Mount.Parse($"{line} rw - ext4 /dev/sda rw"))];
+    }
+
+    [Theory]
+    [InlineData(0xEF53, "ext4", null)]
+    [InlineData(0x6969, "nfs4", "NFS")]
+    [InlineData(0x01021997, "9p", "9p")]
+    [InlineData(0x65735546, "fuse.glusterfs", "fuse.glusterfs")]
+    [InlineData(0x65735546, "virtiofs", "virtiofs")]
+    [InlineData(0x65735546, "fuse.fuse-overlayfs", null)]
+    public void File_systems_that_machines_may_share_are_recognized(long magic, string type, string? name) =>
+        Assert.Equal(name, SharedFileSystems.FindName(magic, () => type));
+}

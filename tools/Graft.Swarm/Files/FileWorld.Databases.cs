@@ -1,0 +1,110 @@
+using Graft.DatabasePages;
+
+namespace Graft.Swarm;
+
+// Does for the databases in the directory what the node's commit queue and its database files do.
+internal sealed partial class FileWorld
+{
+    private async Task CommitAsync(ActiveRun run, ModelMessage message)
+    {
+        var barrier = new CheckedBarrier(this, run, message.Files!);
+        var path = TreePath.Of(message.Path);
+        string? failure = message.Transaction is { IsFirst: true }
+            ? await DatabasePromotion.CompleteAsync(barrier, run.Sync, path, CancellationToken.None)
+            : null;
+        failure ??= await barrier.WaitAsync(CancellationToken.None);
+        if (message.Transaction is not { } transaction)
+        {
+            return;
+        }
+
+        if (failure is null)
+        {
+            uint[] numbers =
+            [
+                .. Enumerable
+                    .Range(1, transaction.Pages.Length / ModelTransaction.PageSize)
+                    .Select(static n => (uint)n),
+            ];
+            PageCommit commit = run.Pages.Begin(
+                message.Path,
+                (ulong)Steps,
+                ModelTransaction.PageSize,
+                (uint)numbers.Length
+            );
+            failure =
+                await commit.SendAsync(numbers, transaction.Pages, isLast: true) == PageOutcome.Done
+                    ? null
+                    : commit.Reason;
+            ModelCheck.True(failure is null || HasFaults, $"a commit must not fail without a fault: {failure}");
+        }
+
+        Note($"pages of {message.Path}: {failure ?? "accepted"}");
+        transaction.Decide(failure is null);
+        if (failure is null)
+        {
+            _confirmed[transaction.Version.File] = transaction.Version;
+        }
+    }
+
+    // The node keeps reading hints while a commit waits.
+    private void DeliverHints(ActiveRun run)
+    {
+        _isDelivering = true;
+        List<ModelMessage> commits = [];
+        while (run.Application.Messages.TryDequeue(out ModelMessage? message))
+        {
+            if (message.Files is not null)
+            {
+                commits.Add(message);
+                continue;
+            }
+
+            Note($"early hint {message.Hint} {message.Path}");
+            run.Sync.Add(message.Hint, 100, TreePath.Of(message.Path));
+        }
+
+        commits.ForEach(run.Application.Messages.Enqueue);
+        _isDelivering = false;
+    }
+
+    private List<ModelInode> RebuildDatabases(Machine machine)
+    {
+        List<ModelInode> files = [];
+        foreach (TreePath path in _log.Machine.Tree.ListDatabases())
+        {
+            machine.Files.Create(path).Dispose();
+            ModelInode file = machine.Files.Find(path.ToString())!;
+            (file.Data, file.IsSqlite) = (_log.Read(path.ToString())!, true);
+            files.Add(file);
+        }
+
+        return files;
+    }
+
+    // The mirror leaves an unknown file at a database's path to the code that rebuilds the database.
+    private void ClearDatabasePaths(Machine machine)
+    {
+        foreach (TreePath path in _log.Machine.Tree.ListDatabases())
+        {
+            if (machine.Files.Find(path.ToString()) is { Parent: { } parent })
+            {
+                EntryAttributes attributes = parent.Attributes;
+                machine.Files.SetAside(path, isUnconfirmed: true);
+                parent.Attributes = attributes;
+            }
+        }
+    }
+
+    /// <summary>The real barrier, which completes on the simulation's thread once its files are checked.</summary>
+    private sealed class CheckedBarrier(FileWorld world, ActiveRun run, FileDependency[] files) : IFileBarrier
+    {
+        public ValueTask<string?> WaitAsync(CancellationToken cancellation)
+        {
+            world.Note("barrier");
+            var outcome = new TaskCompletionSource<string?>();
+            run.Waiting = (run.Sync.WaitAsync(cancellation).AsTask(), files, outcome);
+            return new ValueTask<string?>(outcome.Task);
+        }
+    }
+}

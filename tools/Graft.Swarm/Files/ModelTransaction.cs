@@ -1,0 +1,11 @@
+namespace Graft.Swarm;
+
+/// <summary>A commit of a database in the directory, or the first send of a promoted file's pages.</summary>
+/// <param name="Version">The database as of the commit.</param>
+/// <param name="Pages">All pages of the database.</param>
+/// <param name="IsFirst">Whether no pages have been accepted since the promotion.</param>
+/// <param name="Decide">Receives whether the cluster accepted the pages.</param>
+internal sealed record ModelTransaction(FileDependency Version, byte[] Pages, bool IsFirst, Action<bool> Decide)
+{
+    internal const int PageSize = 512;
+}
