@@ -87,7 +87,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         var up = new List<MemberView>();
         foreach (MemberView member in view.Members)
         {
-            if (ClusterHealth.IsUp(view, member) && member.Address.Length > 0)
+            if (ClusterHealth.IsUp(view, member))
             {
                 up.Add(member);
             }
@@ -135,11 +135,13 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         };
 
         bool IsAccessible(MemberView member) =>
-            NodeAddress.Parse(member.Address) is var address
+            member.Address.Length > 0
+            && NodeAddress.Parse(member.Address) is var address
             && (run.Seeds.Addresses.Contains(address) || run.Lines.Find(address) is not null);
     }
 
-    // Returns the members that didn't respond. A member that refuses the call, as old versions do, isn't among them.
+    // Returns the members that sent no report. A member that rejects the credentials isn't among them, because that
+    // is normal while authentication is being enabled one node at a time.
     private static async Task<List<MemberView>> CollectAsync(
         Invocation run,
         List<MemberView> members,
@@ -148,6 +150,9 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         CancellationToken cancellation
     )
     {
+        // A node that has just started may lead before its address is in the log.
+        List<MemberView> missing = members.FindAll(static member => member.Address.Length == 0);
+        members = members.FindAll(static member => member.Address.Length > 0);
         var queries = new List<Task<NodeReport>>();
         foreach (MemberView member in members)
         {
@@ -163,7 +168,6 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
             );
         }
 
-        var missing = new List<MemberView>();
         for (int i = 0; i < members.Count; i++)
         {
             try
@@ -172,7 +176,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
             {
-                if (failed.Failure.Code == FailureCode.Unreachable)
+                if (failed.Failure.Code != FailureCode.Auth)
                 {
                     missing.Add(members[i]);
                 }

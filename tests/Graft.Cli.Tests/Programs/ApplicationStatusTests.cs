@@ -40,6 +40,27 @@ public sealed class ApplicationStatusTests
         }
     }
 
+    [Fact]
+    public async Task The_check_sees_the_application_of_a_leader_that_has_no_address_yet()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
+        node.Report = static vitals => vitals with { Program = "site", ProgramState = ProgramState.Starting };
+        Invocation run = GraftProgram.Read(["status", "-c", $"{node.Server.Address}"], new TestTerminal().Terminal);
+        MembersView view = await node.Server.Node.Group().Roster.ListAsync(default, Token);
+
+        MemberHealth health = await MemberHealth.QueryAsync(
+            run,
+            view with
+            {
+                Members = [view.Members[0] with { Address = "" }],
+            },
+            Token,
+            isThorough: true
+        );
+
+        Assert.Equal(ProgramState.Starting, health.Program?.State);
+    }
+
     [Theory]
     [InlineData(false, "shop.db")]
     [InlineData(true, "shop.db", "data")]
