@@ -138,6 +138,13 @@ internal sealed class TreeBatch(int commandBytesMax)
         return bytes.AsMemory(0, HeadBytes + (isCompressed ? length : Length));
     }
 
+    /// <summary>Removes all operations, and keeps the buffer.</summary>
+    internal void Clear()
+    {
+        _operations.ResetWrittenCount();
+        (Count, HasOnlyWrites, _onlyFreesSpace) = (0, true, true);
+    }
+
     private static int SizeOf(TreePath path) => sizeof(ushort) + path.Bytes.Length;
 
     private bool TryBegin(TreeOperationKind kind, int bytes)

@@ -208,19 +208,22 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
             await ReceiveAsync();
         }
 
-        (Batch batch, _batch) = (_batch, new Batch(run.NewBatch()));
+        (Batch batch, _batch) = (_batch, new Batch(_batch.Operations));
         batch.Outcome =
             batch.Operations.Count > 0
                 ? run.SendAsync(batch.Operations).AsTask()
                 : Task.FromResult(new BatchOutcome(PageOutcome.Done, 0, "", 0));
-        _bytesInFlight += batch.Operations.Length;
+        _bytesInFlight += batch.Bytes = batch.Operations.Length;
         _inFlight.Enqueue(batch);
+
+        // The operations are encoded by now. A new buffer for each batch would fill the large object heap.
+        batch.Operations.Clear();
     }
 
     private async ValueTask ReceiveAsync()
     {
         Batch batch = _inFlight.Dequeue();
-        _bytesInFlight -= batch.Operations.Length;
+        _bytesInFlight -= batch.Bytes;
         BatchOutcome outcome = await batch.Outcome!;
         if (outcome.Outcome != PageOutcome.Done)
         {
@@ -238,7 +241,10 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
 
     private sealed class Batch(TreeBatch operations)
     {
+        /// <summary>The operations, until the batch is sent.</summary>
         internal TreeBatch Operations => operations;
+
+        internal int Bytes { get; set; }
 
         /// <summary>The path of each operation, for messages.</summary>
         internal List<TreePath> Paths { get; } = [];

@@ -337,8 +337,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         try
         {
             _hasBacklog = false;
-            failure = CheckRoots() ?? await _round.RunAsync(includesOpen, cancellation);
             long releasedAt = _tracker.ReleasedAt;
+            failure = CheckRoots() ?? await _round.RunAsync(includesOpen, cancellation);
             _postponed =
                 !IsPostponed ? null
                 : _postponed?.ReleasedAt == releasedAt ? _postponed

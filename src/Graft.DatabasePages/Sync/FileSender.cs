@@ -134,6 +134,13 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         for (long offset = range.From; offset < Math.Min(range.To, staged.Size); offset += ChunkBytes)
         {
             cancellation.ThrowIfCancellationRequested();
+            if (old is not null && offset >= old.Entry.Size)
+            {
+                // An open replica makes the store retain everything that is written meanwhile.
+                old.Dispose();
+                old = null;
+            }
+
             offset = range.To - offset > ChunkBytes ? file.SkipHoles(old, offset) : offset;
             if (offset >= range.To)
             {

@@ -167,7 +167,7 @@ internal sealed class SyncRound
                 .Required.OrderBy(each =>
                     each.DisplacedAt > 0 && IsMissing(each.Path) ? long.MaxValue : each.DisplacedAt
                 )
-                .ThenBy(each => _context.Tree.TryFind(each.Path, out _))
+                .ThenBy(each => ReplacesEntry(each.Path))
         )
         {
             _work.Enqueue(entry);
@@ -203,6 +203,20 @@ internal sealed class SyncRound
         }
 
         _work.TrimExcess();
+    }
+
+    // A new name replaces a file too if that file has the name of one of its directories.
+    private bool ReplacesEntry(TreePath path)
+    {
+        for (TreePath above = path; !above.IsEmpty; above = above.Parent)
+        {
+            if (_context.Tree.TryFind(above, out TreeEntry entry))
+            {
+                return above == path || entry.Kind != TreeEntryKind.Directory;
+            }
+        }
+
+        return false;
     }
 
     private bool IsMissing(TreePath path)

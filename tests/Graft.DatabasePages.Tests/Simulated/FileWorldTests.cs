@@ -22,6 +22,12 @@ public sealed class FileWorldTests
         Assert.True(commits > 20 * seeds, $"{commits} commits");
     }
 
+    [Theory]
+    [InlineData(355)]
+    [InlineData(1005)]
+    [InlineData(1599)]
+    public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
+
     [Fact]
     public void Each_planted_bug_of_the_directories_changes_some_line()
     {

@@ -20,7 +20,7 @@ internal sealed partial class FileWorld
     private const int CallsMax = 200_000;
 
     // An application waits for its commits, so it can't produce them faster than the node decides them.
-    private const int MessagesMax = 30;
+    private const int RoundsMax = 30;
     private const int SweepMilliseconds = 600_000;
 
     private static readonly TreePath Root = TreePath.Of(ModelFileSystem.RootName);
@@ -227,6 +227,7 @@ internal sealed partial class FileWorld
         for (; isDue || run.Waiting is not null || run.Application.Messages.Count > 0; isDue = false)
         {
             Note("work");
+            run.Rounds++;
             await run.Sync.WorkAsync(CancellationToken.None);
             if (run.Sync.IsPostponed)
             {
@@ -238,12 +239,13 @@ internal sealed partial class FileWorld
 
         await Task.WhenAll(run.Commits);
         run.Commits.Clear();
+        run.Rounds = 0;
     }
 
     private void Interleave(bool isLocked)
     {
         ModelCheck.True(++_calls < CallsMax, "every round must end");
-        if (_random.Chance(_interleaving) && _run!.Application.Messages.Count < MessagesMax)
+        if (_random.Chance(_interleaving) && _run!.Rounds < RoundsMax)
         {
             _run.Application.Step();
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
@@ -465,5 +467,8 @@ internal sealed partial class FileWorld
         internal List<Task> Commits { get; } = [];
 
         internal bool HasRefusal { get; set; }
+
+        /// <summary>The number of rounds in the current turn.</summary>
+        internal int Rounds { get; set; }
     }
 }
