@@ -18,7 +18,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
 
     /// <summary>Writes the selected part of a replay's state. Nothing appears at the path unless complete.</summary>
     /// <exception cref="FailureException">
-    /// The state is no valid restore point, lacks the selection, or has a corrupt database. In the last case, a
+    /// The state is an invalid restore point, lacks the selection, or has a corrupt database. In the last case, a
     /// directory is kept.
     /// </exception>
     internal static async Task<TreeExport> WriteAsync(
@@ -81,7 +81,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
     }
 
     /// <summary>Reads every file of a replay's state, and checks the structure of every database.</summary>
-    /// <exception cref="FailureException">The state is no valid restore point, or a database is corrupt.</exception>
+    /// <exception cref="FailureException">The state is an invalid restore point, or a database is corrupt.</exception>
     internal static TreeExport Verify(
         Invocation run,
         IStateMachine machine,

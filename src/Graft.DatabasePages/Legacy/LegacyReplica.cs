@@ -122,7 +122,7 @@ internal sealed class LegacyReplica : IPageReplica
 
     private void Publish()
     {
-        // Databases are never deleted under rules 1, so their number tells readers whether the list has changed.
+        // Databases are never deleted under rules 1, so their count shows whether the list has changed.
         ulong changedAt = (ulong)_catalog.Databases.Count;
         TreeView view = TreeView.Empty with { Run = _catalog.Run, LoadedAt = changedAt };
         foreach (PageDatabase database in _catalog.Databases.Values.OrderBy(static database => database.Id))

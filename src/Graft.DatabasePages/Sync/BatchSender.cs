@@ -136,7 +136,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         }
     }
 
-    /// <summary>Makes room, so that a change of a file and its move become one log entry.</summary>
+    /// <summary>Reserves batch space, so that a file's change and its move share one log entry.</summary>
     internal ValueTask ReserveAsync(TreePath from, TreePath to) =>
         _batch.Operations.WriteBytesAvailable < (2 * (from.Bytes.Length + OperationBytesMax)) + to.Bytes.Length
         || _batch.Operations.Length >= BatchBytes - (4 * TreePath.BytesMax)

@@ -39,7 +39,7 @@ internal sealed record TreeNode(int Id, TreeEntryKind Kind)
     /// <summary>The IDs of a directory's entries, by name.</summary>
     internal ImmutableSortedDictionary<ReadOnlyMemory<byte>, int> Children { get; init; } = NoChildren;
 
-    /// <summary>The log index of the last change that readers are told about. Not stored.</summary>
+    /// <summary>The log index of the last change that is reported to readers. Not stored.</summary>
     internal ulong ChangedAt { get; init; }
 
     /// <summary>The log index of the last move. Not stored.</summary>

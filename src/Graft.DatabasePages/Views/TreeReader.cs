@@ -1,6 +1,6 @@
 namespace Graft.DatabasePages;
 
-/// <summary>Answers questions about names and metadata from a <see cref="TreeView"/>.</summary>
+/// <summary>Looks up names and metadata in a <see cref="TreeView"/>.</summary>
 internal abstract class TreeReader : ITreeReader
 {
     public bool IsRestoring => View.IsRestoring;
@@ -11,7 +11,7 @@ internal abstract class TreeReader : ITreeReader
 
     public long TotalBytes => View.TotalBytes;
 
-    /// <summary>The view to answer from. May differ from call to call.</summary>
+    /// <summary>The view to read. May differ from call to call.</summary>
     internal abstract TreeView View { get; }
 
     public bool TryFind(TreePath path, out TreeEntry entry)

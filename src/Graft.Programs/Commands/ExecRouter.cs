@@ -5,7 +5,7 @@ using Graft.Supervisor;
 
 namespace Graft.Programs;
 
-/// <summary>Serves <c>graft exec</c>: runs each command beside the application or without it, or skips it.</summary>
+/// <summary>Serves <c>graft exec</c>: runs each command with or without the application, or skips it.</summary>
 /// <param name="self">This node.</param>
 /// <param name="pages">The page group.</param>
 /// <param name="host">Runs the application.</param>
@@ -25,7 +25,7 @@ internal sealed class ExecRouter(
     // How long a standby keeps asking a leader that is only slow.
     private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromSeconds(10);
 
-    // A client before version 0.3.0 never answers an offer.
+    // A client before version 0.3.0 never responds to an offer.
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
     /// <summary>Serves a connection until the command has an outcome.</summary>

@@ -29,7 +29,7 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
         State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting);
 
     /// <remarks>
-    /// A command must not run beside an application that is about to crash, which would kill the command. Nor may a
+    /// A command must not run alongside an application that is about to crash, which would kill the command. Nor may a
     /// command stop an application that is merely slow to start. So an unclear situation waits until it becomes clear,
     /// and a maintenance run begins only between two attempts.
     /// </remarks>

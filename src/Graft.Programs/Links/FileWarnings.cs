@@ -9,7 +9,7 @@ internal sealed class FileWarnings(ILogger logger)
     // Each run of the application can add findings.
     private const int CountMax = 2000;
 
-    // NodeVitals.ProgramNotes is limited to 4,096 bytes, and other notices need room too.
+    // NodeVitals.ProgramNotes is limited to 4,096 bytes, and other notices need space too.
     private const int DirectoryCharactersMax = 2000;
 
     private readonly Lock _gate = new();

@@ -19,6 +19,6 @@ internal sealed record RunDatabases(
     /// <summary>Orders commits after the files of the replicated directories. Null if there are none.</summary>
     internal IFileBarrier? Barrier { get; init; }
 
-    /// <summary>Is told which files have become databases. Null if there are no replicated directories.</summary>
+    /// <summary>Is notified when a file becomes a database. Null if there are no replicated directories.</summary>
     internal IFileHints? Hints { get; init; }
 }

@@ -249,7 +249,7 @@ internal sealed class ProgramHost(
         }
         catch (Exception exception) when (IsLocalFailure(exception))
         {
-            // Preparing the files also fails when the run is cut short, which is no fault of this machine.
+            // Preparing the files also fails when the run is cut short, which isn't this machine's fault.
             return leading.IsCancellationRequested || stop.IsCancellationRequested
                 ? null
                 : new RunFailure($"The application could not be started. {exception.Message}");

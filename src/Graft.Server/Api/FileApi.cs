@@ -250,7 +250,7 @@ internal sealed class FileApi(
         {
             throw new RequestRefusedException(
                 "can't load a database while graft run manages it. Use graft restore FILE of version 0.3.0 or later, "
-                    + "or run SQL beside the application: graft exec -- sqlite3 DATABASE '.read FILE'"
+                    + "or run the SQL with graft exec: graft exec -- sqlite3 DATABASE '.read FILE'"
             );
         }
 

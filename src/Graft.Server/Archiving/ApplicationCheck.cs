@@ -91,7 +91,7 @@ internal sealed class ApplicationCheck(
         }
         catch (Exception exception) when (exception is ArchiveException or GraftException)
         {
-            // A read error is no evidence of corruption, so the last result stands.
+            // A read error doesn't indicate corruption, so keep the last result.
             log(exception.Message);
         }
 

@@ -19,7 +19,7 @@ internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
     /// <summary>Returns the time before which the log has no valid restore point, or null if there is none.</summary>
     internal Func<DateTimeOffset?> FindStart { get; init; } = static () => null;
 
-    /// <summary>Whether the newest applied state is no valid restore point.</summary>
+    /// <summary>Whether the newest applied state is an invalid restore point.</summary>
     internal Func<bool> IsIncomplete { get; init; } = static () => false;
 
     /// <summary>Whether the node has SQL tables outside the group, which the archive therefore lacks.</summary>

@@ -73,7 +73,7 @@ internal sealed class ApplicationRouter(IApplicationData application) : ICallRou
     }
 
     /// <summary>Whether SQL may be written to the node's own database.</summary>
-    /// <exception cref="RejectedException">The answer is unknown, for example because there is no quorum.</exception>
+    /// <exception cref="RejectedException">The result is unknown, for example because there is no quorum.</exception>
     internal async ValueTask<bool> AcceptsWritesAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         try

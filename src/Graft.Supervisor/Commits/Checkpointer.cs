@@ -2,7 +2,7 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// Copies the ledger's base from the WAL to the main file, so that a plain copy of that file is complete. SQLite isn't
-/// told, and later writes the same bytes again.
+/// notified, and later writes the same bytes again.
 /// </summary>
 internal sealed class Checkpointer(IDatabaseFiles files, MainFile main, WalReader wal, CommitLedger ledger)
 {

@@ -56,7 +56,7 @@ internal sealed partial class DatabaseGuard
 
     private bool TryHandleOpen(in HeldCall call)
     {
-        // A promoted file is no longer replicated as an ordinary one. The caller must not go on to commit a reference
+        // A promoted file is no longer replicated as an ordinary one. The caller must not commit a reference
         // to it in another database before the cluster has its pages.
         if (call.Role != FileRole.Main && !IsReplicated)
         {
@@ -508,7 +508,7 @@ internal sealed partial class DatabaseGuard
         }
         else if (call.Role == FileRole.Shared && _files.HasExclusiveLock(call))
         {
-            // The index is deleted with the WAL, when we can tell whether another process still uses both.
+            // The index is deleted with the WAL, once we know whether another process still uses both.
             _calls.Complete(call, 0);
         }
         else if (_files.HasExclusiveLock(call) || _files.Length(FileRole.Main) == 0)

@@ -143,7 +143,7 @@ internal sealed partial class DatabaseGuard
 
     private bool IsIdle => _exchange.Purpose == Purpose.None;
 
-    /// <summary>Tells the node that the file is a database.</summary>
+    /// <summary>Notifies the node that the file is a database.</summary>
     internal void Announce() =>
         _reports.Announce(_ledger.PageSize, _main.Ownership, !IsReplicated && _files.Length(FileRole.Main) == 0);
 
@@ -511,7 +511,7 @@ internal sealed partial class DatabaseGuard
     private MessageHeader Header(SupervisorMessage kind, int length, int flags) =>
         new(length, (byte)kind, _settings.Position, (ushort)flags, _exchange.Number);
 
-    /// <summary>A series of messages that the node answers with one decision.</summary>
+    /// <summary>A series of messages to which the node responds with one decision.</summary>
     /// <param name="Purpose">What the pages are sent for.</param>
     /// <param name="Number">The number that the decision refers to.</param>
     /// <param name="Call">The call that completes the commit, if any.</param>

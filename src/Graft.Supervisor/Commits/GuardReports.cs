@@ -17,7 +17,7 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     /// <summary>The number of calls that were refused because their effect can't be replicated.</summary>
     internal long Refused { get; private set; }
 
-    /// <summary>Whether the node was told to end the run. No call may proceed from then on.</summary>
+    /// <summary>Whether the node was asked to end the run. No call may proceed from then on.</summary>
     internal bool HasFailed { get; private set; }
 
     /// <summary>Whether the run is ending because the main file is no longer the application's.</summary>

@@ -19,7 +19,7 @@ internal enum ExecOutcome : byte
     NotStarted = 4,
 
     /// <summary>
-    /// The application may be down, and this node can keep it stopped to run the command. The client must answer with
+    /// The application may be down, and this node can keep it stopped to run the command. The client must reply with
     /// one byte: 1 to accept, or 0 to decline. Another outcome follows.
     /// </summary>
     Offered = 5,

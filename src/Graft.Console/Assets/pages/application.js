@@ -206,7 +206,7 @@ function data(all, databases) {
         },
       ],
     }),
-    h('p.quiet', 'The databases are read-only in the console. To change one, run a command beside the application:'),
+    h('p.quiet', 'The databases are read-only in the console. To change one, use graft exec:'),
     command(`graft exec -- sqlite3 ${current ?? 'DATABASE'}`),
   );
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// Writes that apply only once, even when retried after a lost response. See docs/explanation/outcomes.md.
+// Writes that apply only once, even when retried after a lost response. See docs/concepts/outcomes.md.
 
 /**
  * @typedef {{ status: number, outcome?: string | null, message: string }} Failure
