@@ -28,6 +28,9 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     /// <summary>The number of bytes of file contents that have been added.</summary>
     internal long StagedBytes { get; private set; }
 
+    /// <summary>The changes that are kept back until <see cref="ReleaseAsync"/>. Their contents are staged.</summary>
+    internal HeldChanges Held { get; private set; } = new();
+
     /// <summary>Waits until the replica shows all earlier operations that affect a path.</summary>
     internal ValueTask SettleAsync(TreePath path)
     {
@@ -40,7 +43,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         return isAffected ? FlushAsync() : default;
     }
 
-    /// <summary>Returns whether a settled path is a directory once the added operations are applied.</summary>
+    /// <summary>Returns whether a settled path is a directory after the operations that aren't held.</summary>
     internal bool IsDirectory(TreePath path) =>
         _created.Contains(path)
         || (context.Tree.TryFind(path, out TreeEntry entry) && entry.Kind == TreeEntryKind.Directory);
@@ -48,7 +51,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     internal async ValueTask AddDirectoryAsync(TreePath path, EntryAttributes attributes, bool isIncomplete = false)
     {
         await AddAsync(path, batch => batch.TryAddDirectory(path, attributes, isIncomplete));
-        _created.Add(path);
+        (Held.Current is null ? _created : Held.Directories).Add(path);
     }
 
     /// <summary>Creates the missing directories above a settled path.</summary>
@@ -56,7 +59,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     {
         // A directory that has been renamed since gets its attributes from its own dirty path.
         const ushort DefaultMode = 0x1ED;
-        if (!path.Parent.IsEmpty && !IsDirectory(path.Parent))
+        if (!path.Parent.IsEmpty && !IsDirectory(path.Parent) && !Held.Directories.Contains(path.Parent))
         {
             await AddParentsAsync(path.Parent);
             LocalStatus status = context.Local.Stat(path.Parent);
@@ -73,7 +76,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     internal async ValueTask AddLinkAsync(TreePath path, EntryAttributes attributes, byte[] target)
     {
         await AddAsync(path, batch => batch.TryAddLink(path, attributes, target));
-        _changed.Add(path);
+        (Held.Current is null ? _changed : Held.Files).Add(path);
     }
 
     internal async ValueTask AddMoveAsync(TreePath from, TreePath to)
@@ -93,6 +96,11 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     {
         ulong upload = run.NextUpload();
         _uploads.Add(upload);
+        if (Held.Current is { } change)
+        {
+            change.Upload = upload;
+        }
+
         return upload;
     }
 
@@ -123,7 +131,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         await AddAsync(path, batch =>
             batch.TryAddPublish(path, attributes, file.Size, file.Upload, file.Blocks, file.BaseVersion)
         );
-        _changed.Add(path);
+        (Held.Current is null ? _changed : Held.Files).Add(path);
         WhenApplied(() => _uploads.Remove(file.Upload));
     }
 
@@ -144,7 +152,38 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
             : default;
 
     /// <summary>Runs an action once the replica shows all operations that have been added.</summary>
-    internal void WhenApplied(Action action) => _batch.Actions.Add(action);
+    internal void WhenApplied(Action action) => (Held.Current?.Actions ?? _batch.Actions).Add(action);
+
+    /// <summary>Applies or drops the held changes, and waits until all operations are applied.</summary>
+    /// <remarks>The changes get a batch of their own, and are split only if they exceed its size.</remarks>
+    /// <param name="displacedAtMax">The changes for later displacements are dropped.</param>
+    internal async ValueTask ReleaseAsync(long displacedAtMax)
+    {
+        await FlushAsync();
+        List<HeldChange> changes = Held.All;
+        if (changes.Count == 0)
+        {
+            return;
+        }
+
+        Held = new HeldChanges();
+        foreach (HeldChange change in changes.Where(change => change.DisplacedAt <= displacedAtMax))
+        {
+            foreach ((TreePath path, Func<TreeBatch, bool> tryAdd) in change.Operations)
+            {
+                await AddAsync(path, tryAdd);
+            }
+
+            _batch.Actions.AddRange(change.Actions);
+        }
+
+        foreach (HeldChange change in changes.Where(change => change.DisplacedAt > displacedAtMax))
+        {
+            await AddDiscardAsync(change.Entry.Path, change.Upload);
+        }
+
+        await FlushAsync();
+    }
 
     /// <summary>Waits until all operations are applied.</summary>
     /// <exception cref="BatchRefusedException">An operation was not applied.</exception>
@@ -160,7 +199,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         _created.Clear();
     }
 
-    /// <summary>Drops the unsent operations, and frees the blocks of unfinished uploads.</summary>
+    /// <summary>Drops the unsent and held operations, and frees the blocks of unfinished uploads.</summary>
     internal async ValueTask AbortAsync()
     {
         while (_inFlight.TryDequeue(out Batch? sent))
@@ -168,7 +207,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
             await sent.Outcome!;
         }
 
-        (_batch, _bytesInFlight) = (new Batch(run.NewBatch()), 0);
+        (_batch, _bytesInFlight, Held) = (new Batch(run.NewBatch()), 0, new HeldChanges());
         _changed.Clear();
         _created.Clear();
         while (_uploads.Count > 0)
@@ -189,6 +228,12 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
 
     private async ValueTask AddAsync(TreePath path, Func<TreeBatch, bool> tryAdd)
     {
+        if (Held.Current is { } change)
+        {
+            change.Operations.Add((path, tryAdd));
+            return;
+        }
+
         if (_batch.Operations.Length >= BatchBytes || !tryAdd(_batch.Operations))
         {
             await SendAsync();

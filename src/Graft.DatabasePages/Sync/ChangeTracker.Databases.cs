@@ -6,9 +6,6 @@ internal sealed partial class ChangeTracker
 {
     // The file of each database, as far as it is known.
     private readonly Dictionary<TreePath, (LocalKind Kind, ulong Inode)> _databaseFiles = [];
-
-    // When the file of a database left its path. A late hint must not change the order in which names were vacated.
-    private readonly Dictionary<TreePath, long> _vacatedAt = [];
     private long _releasedAt;
 
     /// <summary>When a database was last released. An earlier cut may lack the file that has replaced it.</summary>
@@ -62,20 +59,6 @@ internal sealed partial class ChangeTracker
         }
     }
 
-    private void NoteVacated(in FileEvent change)
-    {
-        if (
-            change.Kind is FileEventKind.MovedFrom or FileEventKind.MovedTo or FileEventKind.Deleted
-            && _databases.Count > 0
-            && _watches.PathOf(change) is { } path
-            && _databases.Contains(path)
-            && (change.Kind == FileEventKind.MovedFrom || !_vacatedAt.ContainsKey(path))
-        )
-        {
-            _vacatedAt[path] = ++_sequence;
-        }
-    }
-
     private void Release(TreePath database)
     {
         _databaseFiles.Remove(database);
@@ -87,12 +70,11 @@ internal sealed partial class ChangeTracker
         // The database is about to be renamed or deleted, and its sidecars must reach the tree before it does. Events
         // for a directory above it, or for a file or directory that has taken its name, may have been ignored already.
         MarkFound(database, isDirectory: false, inode: 0);
-        DirtyPath entry = Require(database);
-        entry.DisplacedAt = _vacatedAt.Remove(database, out long at) ? Math.Max(at, entry.SyncedAt + 1) : _sequence;
-        RequestScan(entry);
+        RequestScan(Displace(database));
         for (TreePath parent = database.Parent; !parent.IsEmpty; parent = parent.Parent)
         {
-            Require(parent);
+            DirtyPath entry = Require(parent);
+            (entry.FoundAt, entry.FoundInode) = (_sequence, 0);
         }
 
         Volatile.Write(ref _releasedAt, _sequence);

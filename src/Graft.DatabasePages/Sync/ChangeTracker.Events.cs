@@ -19,6 +19,8 @@ internal sealed partial class ChangeTracker
     private readonly Dictionary<uint, TreePath> _unpaired = [];
     private TreePath? _remounted;
 
+    private bool IsOverLimit => _moves.Count > MovesMax || Math.Max(_dirty.Count, _displaced.Count) > DirtyPathsMax;
+
     /// <inheritdoc cref="IFileHints.Add"/>
     internal void AddHint(FileHint hint, int process, TreePath path)
     {
@@ -89,19 +91,16 @@ internal sealed partial class ChangeTracker
             {
                 OnMountChanged(change);
             }
-            else if (change.Kind == FileEventKind.Overflow || _moves.Count > MovesMax || _dirty.Count > DirtyPathsMax)
+            else if (change.Kind == FileEventKind.Overflow || IsOverLimit)
             {
                 Reset();
             }
             else if (change.Kind == FileEventKind.MovedFrom && targets?.Remove(change.Cookie, out int target) == true)
             {
-                NoteVacated(_events[target]);
-                NoteVacated(change);
                 OnMoved(FindPath(change), FindPath(_events[target]), change.IsDirectory);
             }
             else if (change.Kind != FileEventKind.MovedTo || targets!.ContainsKey(change.Cookie))
             {
-                NoteVacated(change);
                 OnEvent(change);
             }
         }
@@ -147,7 +146,8 @@ internal sealed partial class ChangeTracker
         switch (change.Kind)
         {
             case FileEventKind.Created when !change.IsDirectory:
-                Mark(path).ModifiedAt = _sequence;
+                DirtyPath created = Mark(path);
+                created.ModifiedAt = created.CreatedAt = _sequence;
                 _writers.MarkUncompared(path);
                 Require(path.Parent);
                 break;
@@ -165,8 +165,10 @@ internal sealed partial class ChangeTracker
                 Mark(path);
                 break;
             case FileEventKind.Deleted:
+                bool wasInTree = !change.IsDirectory && IsInTree(path);
                 Require(path.Parent);
                 MarkDeleted(path);
+                _dirty[path].WasInTree = wasInTree;
                 DeferUnlessAnnounced(path);
                 break;
             case FileEventKind.MovedFrom:
@@ -182,7 +184,7 @@ internal sealed partial class ChangeTracker
             case FileEventKind.MovedTo:
                 if (_unpaired.Remove(change.Cookie, out TreePath source))
                 {
-                    Require(source).DisplacedAt = _sequence;
+                    Displace(source);
                 }
 
                 OnMoved(null, path, change.IsDirectory);
@@ -207,9 +209,12 @@ internal sealed partial class ChangeTracker
             return;
         }
 
+        long createdAt = 0;
         if (from is { } left)
         {
-            Require(left).DisplacedAt = _sequence;
+            // The dirty path may still describe a file of an earlier directory with the same name.
+            DirtyPath vacated = Displace(left);
+            createdAt = !isDirectory && vacated.CreatedAt > _displaced.Find(left.Parent) ? vacated.CreatedAt : 0;
             Require(left.Parent);
             _writers.MarkReplaced(left);
             if (isDirectory)
@@ -220,7 +225,7 @@ internal sealed partial class ChangeTracker
 
         if (to is { } arrived)
         {
-            MarkFound(arrived, isDirectory, inode: 0);
+            MarkFound(arrived, isDirectory, inode: 0, createdAt);
             Require(arrived.Parent);
         }
     }
@@ -228,18 +233,10 @@ internal sealed partial class ChangeTracker
     // A move must not affect an entry whose file hasn't reached its new place in the tree, nor touch a database.
     private bool CanReplay(TreePath from, TreePath to, bool isDirectory) =>
         !from.Overlaps(to)
-        && FindDisplacement(from) == 0
-        && FindDisplacement(to) == 0
-        && !(
-            isDirectory
-            && (
-                ContainsDatabase(from)
-                || ContainsDatabase(to)
-                || _dirty.Values.Any(entry =>
-                    entry.IsDisplaced && (entry.Path.IsAtOrBelow(from) || entry.Path.IsAtOrBelow(to))
-                )
-            )
-        );
+        && !MayHoldDisplaced(from, isDirectory)
+        && !MayHoldDisplaced(to, isDirectory)
+        && !ContainsDatabase(to)
+        && !(isDirectory && ContainsDatabase(from));
 
     private void AddMove(TreePath from, TreePath to, bool isDirectory)
     {
@@ -261,7 +258,7 @@ internal sealed partial class ChangeTracker
         }
 
         _writers.Move(from, to, isDirectory);
-        DirtyPath vacated = Require(from);
+        Require(from);
         if (isDirectory)
         {
             // The scan finds what the new name no longer excludes, and what was not watched yet.
@@ -276,9 +273,12 @@ internal sealed partial class ChangeTracker
             // The file is back, or the kernel has reported the two halves of a RENAME_EXCHANGE.
             _moves.RemoveAt(_moves.Count - 1);
             (moved.LastMove, moved.PendingMoves) = (null, moved.PendingMoves - 1);
-            moved.ModifiedAt = vacated.ModifiedAt = _sequence;
-            RequestScan(vacated);
-            RequestScan(moved);
+            foreach (TreePath path in (TreePath[])[from, to])
+            {
+                DirtyPath entry = Displace(path);
+                (entry.ModifiedAt, entry.FoundAt, entry.FoundInode, entry.CreatedAt) = (_sequence, _sequence, 0, 0);
+                RequestScan(entry);
+            }
         }
         else
         {
@@ -306,9 +306,12 @@ internal sealed partial class ChangeTracker
 
         _dirty.Clear();
         Volatile.Write(ref _resetAt, ++_sequence);
+
+        // Any file may have moved, so the roots' displacements replace all others.
+        _displaced.Resolve(_sequence);
         foreach (TreePath root in _context.Roots)
         {
-            RequestScan(Require(root));
+            RequestScan(Displace(root));
         }
 
         // Scans skip databases, but the tree may still have a directory at the path of a new one.
@@ -316,7 +319,7 @@ internal sealed partial class ChangeTracker
     }
 
     // Marks a path that has received a file from an unknown place.
-    private void MarkFound(TreePath path, bool isDirectory, ulong inode)
+    private void MarkFound(TreePath path, bool isDirectory, ulong inode, long createdAt = 0)
     {
         if (IsIgnored(path, isDirectory))
         {
@@ -324,7 +327,7 @@ internal sealed partial class ChangeTracker
         }
 
         DirtyPath entry = Require(path);
-        (entry.ModifiedAt, entry.FoundAt, entry.FoundInode) = (_sequence, _sequence, inode);
+        (entry.ModifiedAt, entry.FoundAt, entry.FoundInode, entry.CreatedAt) = (_sequence, _sequence, inode, createdAt);
         _writers.MarkReplaced(path);
         if (isDirectory)
         {

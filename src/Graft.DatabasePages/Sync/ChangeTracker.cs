@@ -45,6 +45,9 @@ internal sealed partial class ChangeTracker : IDisposable
         _isDatabase = _databases.Contains;
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
+
+        // The application hasn't started, so it has moved nothing.
+        _displaced.Resolve(_sequence);
     }
 
     /// <summary>A time before which all changes have been replicated, except those of large open files.</summary>
@@ -113,7 +116,7 @@ internal sealed partial class ChangeTracker : IDisposable
                 }
             }
 
-            return !_watches.HasUnwatched;
+            return !_watches.HasUnwatched && _displaced.Count == 0;
         }
     }
 
@@ -147,7 +150,8 @@ internal sealed partial class ChangeTracker : IDisposable
             Drain();
             foreach (TreePath directory in _watches.TakeUnwatched())
             {
-                RequestScan(Require(directory));
+                // Any file may have left the directory. A later time would keep the round from ever resolving that.
+                RequestScan(_displaced.Find(directory) == 0 ? Displace(directory) : Require(directory));
             }
         }
     }
@@ -184,13 +188,14 @@ internal sealed partial class ChangeTracker : IDisposable
             var cut = new Cut(_sequence, [], []);
             foreach (DirtyPath entry in _dirty.Values.Where(static entry => entry.DeferredSince is null))
             {
+                entry.CutFileCreatedAt = entry.CreatedAt;
                 if (IsExempt(entry))
                 {
                     cut.Open.Add(entry);
                 }
                 else
                 {
-                    cut.Required.Add((entry, entry.Path, FindDisplacement(entry.Path)));
+                    cut.Required.Add((entry, entry.Path));
                 }
             }
 
@@ -366,7 +371,7 @@ internal sealed partial class ChangeTracker : IDisposable
         lock (_gate)
         {
             Drain();
-            if (IsStale(cut) || FindDisplacement(seen.Entry.Path) > cut.Sequence)
+            if (IsStale(cut) || _displaced.Find(seen.Entry.Path) > cut.Sequence)
             {
                 return ObservationCheck.Lost;
             }
@@ -381,34 +386,6 @@ internal sealed partial class ChangeTracker : IDisposable
 
     /// <summary>Returns whether events were lost since a cut.</summary>
     internal bool IsStale(Cut cut) => Volatile.Read(ref _resetAt) > cut.Sequence;
-
-    /// <summary>Returns whether a missing path was already missing at the cut, and hasn't changed since.</summary>
-    /// <param name="seen">The observation that found the path missing.</param>
-    /// <param name="cut">The cut of the current pass.</param>
-    /// <param name="isCutSent">Whether the tree has all other changes of the cut, and thus any moved file.</param>
-    internal bool MayDelete(in Observation seen, Cut cut, bool isCutSent)
-    {
-        lock (_gate)
-        {
-            DirtyPath entry = seen.Entry;
-            return Check(seen, cut, TreeScope.Subtree) == ObservationCheck.Valid
-                && _remounted is null
-                && entry.ChangedAt <= cut.Sequence
-                && entry.DeferredSince is null
-                && (isCutSent || (FindDisplacement(seen.Path) == 0 && entry.DeletedAt == entry.ChangedAt));
-        }
-    }
-
-    /// <summary>
-    /// Returns when the file at a dirty path, or a directory above it, last left for an unknown place, or 0.
-    /// </summary>
-    internal long FindDisplacement(DirtyPath entry)
-    {
-        lock (_gate)
-        {
-            return FindDisplacement(entry.Path);
-        }
-    }
 
     internal bool IsUnwatched(TreePath path)
     {
@@ -518,7 +495,7 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         Drain();
         DirtyPath entry = seen.Entry;
-        long disturbedAt = Math.Max(Math.Max(entry.MovedAt, entry.ScanAt), FindDisplacement(entry.Path));
+        long disturbedAt = Math.Max(Math.Max(entry.MovedAt, entry.ScanAt), _displaced.Find(entry.Path));
         if (entry.IsRetired || _resetAt > seen.Sequence || disturbedAt > seen.Sequence)
         {
             _scans.Enqueue(entry);
@@ -526,21 +503,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
 
         return true;
-    }
-
-    // Returns when the path or a directory above it was last displaced, or 0.
-    private long FindDisplacement(TreePath path)
-    {
-        long latest = 0;
-        for (; !path.IsEmpty; path = path.Parent)
-        {
-            if (_dirty.TryGetValue(path, out DirtyPath? entry) && entry.IsDisplaced)
-            {
-                latest = Math.Max(latest, entry.DisplacedAt);
-            }
-        }
-
-        return latest;
     }
 
     private void RetireIfClean(DirtyPath entry)

@@ -28,13 +28,16 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
 
         List<(TreePath Path, LocalStatus Status)> found = [];
         bool isIgnored = tracker.IsIgnored(seen.Path, isDirectory: true);
+
+        // What the tree has here proves nothing if a pending move is about to take it away or replace it.
+        bool isMoving = tracker.HasPendingMove(seen.Path);
         foreach (byte[] name in (isIgnored ? null : early ?? context.Local.List(seen.Path)) ?? [])
         {
             TreePath path = seen.Path.Child(name);
             LocalStatus status = context.Local.Stat(path);
 
             // A file that is missing by now has an event, unless the directory has no watch.
-            if (status.Kind == LocalKind.Directory || !context.IsUnchanged(path, status) || IsRecent(status))
+            if (isMoving || status.Kind == LocalKind.Directory || IsChanged(path, status))
             {
                 found.Add((path, status));
             }
@@ -82,6 +85,9 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
             context.Manifest.EndSweep();
         }
     }
+
+    private bool IsChanged(TreePath path, in LocalStatus status) =>
+        !context.IsUnchanged(path, status) || IsRecent(status);
 
     // A file whose last change was lost may have kept its size and modification time.
     private bool IsRecent(in LocalStatus status) => status.ChangedNs >= tracker.SettledNs;

@@ -43,6 +43,8 @@ internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
         return false;
     }
 
+    internal bool ContainsUnwatched(TreePath directory) => _unwatched.Any(path => path.IsAtOrBelow(directory));
+
     /// <summary>Returns the directories that must be scanned again, which also retries their watches.</summary>
     internal TreePath[] TakeUnwatched()
     {

@@ -35,10 +35,14 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
     /// <summary>The inode number of the file that arrived, or 0 if it is unknown.</summary>
     internal ulong FoundInode { get; set; }
 
-    /// <summary>
-    /// When the file at this path left for an unknown place. The tree's entry must remain until that place is sent.
-    /// </summary>
-    internal long DisplacedAt { get; set; }
+    /// <summary>When the file was created, under any name, or 0 if that is unknown.</summary>
+    internal long CreatedAt { get; set; }
+
+    /// <summary>The value of <see cref="CreatedAt"/> at the last cut.</summary>
+    internal long CutFileCreatedAt { get; set; }
+
+    /// <summary>Whether this path became dirty by the deletion of the very file that the tree has here.</summary>
+    internal bool WasInTree { get; set; }
 
     /// <summary>The last request to watch and list this directory.</summary>
     internal long ScanAt { get; set; }
@@ -69,8 +73,6 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
     internal DirtyPath? Successor { get; set; }
 
     internal bool NeedsScan => ScanAt > ScannedAt;
-
-    internal bool IsDisplaced => DisplacedAt > SyncedAt;
 }
 
 /// <summary>A rename that the tree doesn't have yet. Renames are applied in the order in which they happened.</summary>
@@ -120,10 +122,6 @@ internal enum TreeScope : byte
 
 /// <summary>The dirty paths at one instant.</summary>
 /// <param name="Sequence">The tracker's sequence number at that instant.</param>
-/// <param name="Required">The paths that commits wait for, each with the time of its displacement or 0.</param>
+/// <param name="Required">The paths that commits wait for, each with its location at that instant.</param>
 /// <param name="Open">The files that are still open for writing.</param>
-internal sealed record Cut(
-    long Sequence,
-    List<(DirtyPath Entry, TreePath Path, long DisplacedAt)> Required,
-    List<DirtyPath> Open
-);
+internal sealed record Cut(long Sequence, List<(DirtyPath Entry, TreePath Path)> Required, List<DirtyPath> Open);

@@ -89,6 +89,30 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         return entry.StreamOffset > 0;
     }
 
+    /// <summary>Makes a settled path in the tree a symbolic link.</summary>
+    internal async ValueTask SendLinkAsync(TreePath path, LocalStatus status, byte[] target)
+    {
+        using ITreeContent? old = context.Tree.Open(path);
+        byte[] oldTarget = new byte[target.Length + 1];
+        if (
+            old?.Entry is not { Kind: TreeEntryKind.Link } link
+            || link.Attributes != status.Attributes
+            || !oldTarget.AsSpan(0, old.Read(0, oldTarget)).SequenceEqual(target)
+        )
+        {
+            await sender.AddParentsAsync(path);
+            await sender.AddLinkAsync(path, status.Attributes, target);
+        }
+
+        sender.WhenApplied(() =>
+        {
+            if (context.Tree.TryFind(path, out TreeEntry entry))
+            {
+                context.Manifest.Add(path, status, entry.Version);
+            }
+        });
+    }
+
     private ITreeContent? OpenReplica(TreePath path)
     {
         ITreeContent? content = context.Tree.Open(path);

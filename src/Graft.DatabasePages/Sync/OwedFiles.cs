@@ -1,6 +1,8 @@
 namespace Graft.DatabasePages;
 
-/// <summary>Decides whether a round needs another pass for a file that it couldn't send. Not thread-safe.</summary>
+/// <summary>
+/// Decides which held changes a pass may apply, and whether the round needs another pass. Not thread-safe.
+/// </summary>
 /// <remarks>
 /// A round owes the tree only the files of its first cut. If it repeated for later ones too, an application that keeps
 /// renaming files into new directories could hold a commit forever.
@@ -11,35 +13,95 @@ internal sealed class OwedFiles
     private HashSet<ulong> _sought = [];
     private HashSet<ulong> _missed = [];
 
-    /// <summary>The sequence number of the round's first cut, or 0 before that cut.</summary>
-    internal long FirstCut { get; private set; }
+    // The owed files whose held changes the previous pass has dropped, with their inode numbers.
+    private Dictionary<DirtyPath, ulong> _dropped = [];
+
+    // The sequence numbers of the cut whose files are owed, of the previous cut, and of the current one.
+    private long _owedCut;
+    private long _previousCut;
+    private long _cut;
+
+    // Whether this pass has missed a file whose only copy in the tree may be at a displaced path.
+    private bool _hasLost;
 
     /// <summary>Whether the current pass has missed a file that it may owe.</summary>
     internal bool NeedsPass => _missed.Count > 0;
 
-    internal void BeginRound() => (FirstCut, _sought, _missed) = (0, [], []);
+    internal void BeginRound() => (_owedCut, _missed, _dropped) = (0, [], []);
 
-    internal void BeginPass(Cut cut) =>
-        (FirstCut, _sought, _missed) = (FirstCut == 0 ? cut.Sequence : FirstCut, _missed, []);
+    internal void BeginPass(Cut cut)
+    {
+        _owedCut = _owedCut == 0 ? cut.Sequence : _owedCut;
+        (_previousCut, _cut, _sought, _missed, _hasLost) = (_cut, cut.Sequence, _missed, [], false);
+    }
 
     /// <summary>Records that the pass may have missed any file.</summary>
-    internal void MissUnknown() => _missed.Add(0);
+    internal void MissUnknown()
+    {
+        _missed.Add(0);
+        _hasLost = true;
+    }
 
     /// <summary>Records that the pass didn't send a path of its cut.</summary>
-    internal void Miss(DirtyPath entry, Cut cut)
+    internal void Miss(DirtyPath entry)
     {
-        if (cut.Sequence == FirstCut)
+        _hasLost |= entry.FoundAt > 0;
+        if (_dropped.TryGetValue(entry, out ulong dropped))
         {
-            MissUnknown();
+            _missed.Add(dropped);
         }
-        else if (entry.FoundAt > FirstCut)
+
+        if (_cut == _owedCut)
+        {
+            _missed.Add(0);
+        }
+        else if (entry.FoundAt > _owedCut && entry.CutFileCreatedAt <= _owedCut)
         {
             // The inode number describes the cut's file only if no other file has arrived since.
-            ulong inode = entry.FoundAt > cut.Sequence ? 0 : entry.FoundInode;
+            ulong inode = entry.FoundAt > _cut ? 0 : entry.FoundInode;
             if (inode == 0 || _sought.Contains(0) || _sought.Contains(inode))
             {
                 _missed.Add(inode);
             }
         }
     }
+
+    /// <summary>Ends a pass that has visited all paths of its cut.</summary>
+    /// <returns>
+    /// A sequence number, or 0. If the held changes for the displacements up to that number are applied together, the
+    /// tree has every file of those displacements at a new path. The other changes must be dropped.
+    /// </returns>
+    internal long EndPass(List<HeldChange> held)
+    {
+        _dropped.Clear();
+        if (!_hasLost)
+        {
+            return _cut;
+        }
+
+        List<HeldChange> owed = held.FindAll(IsOwed);
+        if (!NeedsPass && owed.TrueForAll(change => change.DisplacedAt <= _owedCut))
+        {
+            return _owedCut;
+        }
+
+        // An owed file has stayed at a path that was displaced later, so the round needs the displaced file too.
+        if (owed.Exists(change => change.DisplacedAt > _owedCut && change.DisplacedAt <= _previousCut))
+        {
+            (_owedCut, owed) = (_cut, held);
+            _missed.Add(0);
+        }
+
+        foreach (HeldChange change in owed)
+        {
+            _missed.Add(_dropped[change.Entry] = change.Inode);
+        }
+
+        return 0;
+    }
+
+    private bool IsOwed(HeldChange change) =>
+        _cut == _owedCut
+        || _sought.Contains(change.Inode)
+        || (_sought.Contains(0) && change.Entry.CutFileCreatedAt <= _owedCut);
 }

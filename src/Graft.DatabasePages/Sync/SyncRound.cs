@@ -3,8 +3,9 @@ namespace Graft.DatabasePages;
 /// <summary>Makes the tree equal to the local directories, one round at a time. Not thread-safe.</summary>
 /// <remarks>
 /// A round replicates state, not operations. A pass scans new directories, takes a cut of the dirty paths, and sends
-/// each of them. If a file of the cut leaves for an unknown place, another pass follows. Deletions come last, so the
-/// tree never loses the old name of a file before it has the new one.
+/// each of them. If a file of the cut leaves for an unknown place, another pass follows. Changes that would destroy a
+/// displaced entry are held until the end of a pass, and deletions come last, so the tree never loses the old name of a
+/// file before it has the new one.
 /// </remarks>
 internal sealed class SyncRound
 {
@@ -20,9 +21,6 @@ internal sealed class SyncRound
     private Cut _cut = new(0, [], []);
     private long _previousCut;
     private string? _failure;
-
-    // Whether this pass has lost a file whose only copy in the tree may be under a name that it has left.
-    private bool _hasLost;
     private volatile TreePath[] _skipped = [];
 
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
@@ -75,7 +73,7 @@ internal sealed class SyncRound
         }
 
         // After a failure, deletions may be what frees the space that the other changes need.
-        bool isCutSent = _failure is null && !_hasLost;
+        bool isCutSent = _failure is null;
         await TryAsync(() => DeleteAsync(isCutSent));
         if (_failure is null)
         {
@@ -141,7 +139,6 @@ internal sealed class SyncRound
 
     private async Task PassAsync(bool includesOpen, CancellationToken cancellation)
     {
-        _hasLost = false;
         _missing.Clear();
         _work.Clear();
         _previousCut = _cut.Sequence;
@@ -159,16 +156,8 @@ internal sealed class SyncRound
             return;
         }
 
-        // New names come first, and names that lost their file last, so that a rename without a known pair of events
-        // still reaches the tree before its source is overwritten. Unused names have nothing to send, and could split
-        // the batch that holds both halves of a swap.
-        foreach (
-            (DirtyPath entry, _, _) in _cut
-                .Required.OrderBy(each =>
-                    each.DisplacedAt > 0 && IsMissing(each.Path) ? long.MaxValue : each.DisplacedAt
-                )
-                .ThenBy(each => ReplacesEntry(each.Path))
-        )
+        // New names come first, so that a new hard link reaches the tree before the file's other name is overwritten.
+        foreach ((DirtyPath entry, _) in _cut.Required.OrderBy(each => FindReplaced(each.Path) is not null))
         {
             _work.Enqueue(entry);
         }
@@ -202,35 +191,38 @@ internal sealed class SyncRound
             _owed.MissUnknown();
         }
 
+        long resolvedAt = _failure is null ? _owed.EndPass(_sender.Held.All) : 0;
+        await _sender.ReleaseAsync(resolvedAt);
+        _tracker.Resolve(resolvedAt);
         _work.TrimExcess();
     }
 
-    // A new name replaces a file too if that file has the name of one of its directories.
-    private bool ReplacesEntry(TreePath path)
+    // Returns the tree's entry that a file at a path replaces. A file can also be in the way of a parent directory.
+    private TreePath? FindReplaced(TreePath path)
     {
-        for (TreePath above = path; !above.IsEmpty; above = above.Parent)
+        if (_sender.IsDirectory(path))
         {
-            if (_context.Tree.TryFind(above, out TreeEntry entry))
+            return path;
+        }
+
+        for (; !path.IsEmpty && !_sender.IsDirectory(path); path = path.Parent)
+        {
+            if (_context.Tree.TryFind(path, out _))
             {
-                return above == path || entry.Kind != TreeEntryKind.Directory;
+                return path;
             }
         }
 
-        return false;
+        return null;
     }
 
-    private bool IsMissing(TreePath path)
-    {
-        try
-        {
-            return _context.Local.Stat(path).Kind == LocalKind.Missing;
-        }
-        catch (IOException)
-        {
-            // The attempt to send the path reports the failure.
-            return false;
-        }
-    }
+    // Returns when the entry that sending a settled path would destroy was displaced, or 0 if it is safe to destroy.
+    private long FindDisplacement(TreePath path, bool isDirectory) =>
+        _tracker.FindDisplacement(path, includesInside: true) > 0
+        && !(isDirectory && _sender.IsDirectory(path))
+        && FindReplaced(path) is { } replaced
+            ? _tracker.FindDisplacement(replaced, includesInside: _sender.IsDirectory(replaced))
+            : 0;
 
     private Cut Scan(CancellationToken cancellation)
     {
@@ -291,9 +283,14 @@ internal sealed class SyncRound
             !_context.Tree.TryFind(move.From, out TreeEntry source)
             || source.Kind == TreeEntryKind.Database
             || source.Kind == TreeEntryKind.Directory != move.IsDirectory
-            || !move.To.IsValid
         )
         {
+            return false;
+        }
+
+        if (!move.To.IsValid)
+        {
+            _tracker.AbandonMoves();
             return false;
         }
 
@@ -301,14 +298,14 @@ internal sealed class SyncRound
         await _sender.AddParentsAsync(move.To);
         while (source.Kind == TreeEntryKind.File)
         {
-            if (_tracker.Observe(move.Entry, followsSuccessor: false) is not { IsDatabase: false } seen)
+            if (_tracker.Observe(move.Entry, followsSuccessor: false) is not { } seen)
             {
                 return false;
             }
 
             try
             {
-                using ILocalFile? file = _context.Local.Open(seen.Path, isWritable: false);
+                using ILocalFile? file = seen.IsDatabase ? null : _context.Local.Open(seen.Path, isWritable: false);
                 ObservationCheck check = _tracker.Check(seen, _cut, TreeScope.None);
                 if (check == ObservationCheck.Valid && file is not null && _tracker.FindDisplacement(move.Entry) == 0)
                 {
@@ -324,6 +321,7 @@ internal sealed class SyncRound
             catch (IOException exception)
             {
                 Fail(exception);
+                _tracker.AbandonMoves();
             }
 
             // The file is gone. If it has only left for an unknown place, its last version must survive in the tree.
@@ -349,35 +347,52 @@ internal sealed class SyncRound
 
         await _sender.SettleAsync(seen.Path);
         LocalStatus status = _context.Local.Stat(seen.Path);
-        bool isIgnored = _tracker.IsIgnored(seen.Path, status.Kind == LocalKind.Directory);
+        bool isDirectory = status.Kind == LocalKind.Directory;
+        bool isIgnored = _tracker.IsIgnored(seen.Path, isDirectory);
         using ILocalFile? file =
             status.Kind == LocalKind.File && !isIgnored ? _context.Local.Open(seen.Path, isWritable: false) : null;
         byte[]? target = status.Kind == LocalKind.Link ? _context.Local.ReadLink(seen.Path) : null;
-        TreeScope scope = status.Kind == LocalKind.Directory ? TreeScope.Entry : TreeScope.Subtree;
-        ObservationCheck check = _tracker.Check(seen, _cut, scope);
-        if (check == ObservationCheck.Lost)
+        ObservationCheck check = _tracker.Check(seen, _cut, isDirectory ? TreeScope.Entry : TreeScope.Subtree);
+        if (check == ObservationCheck.Renamed)
         {
-            _hasLost |= seen.Entry.FoundAt > 0;
-            _owed.Miss(seen.Entry, _cut);
+            return Planted.RenameNotFollowed;
         }
 
-        if (check != ObservationCheck.Valid)
+        bool exists = status.Kind is not (LocalKind.Missing or LocalKind.Special);
+        long displacedAt = exists ? FindDisplacement(seen.Path, isDirectory) : 0;
+        if (
+            check == ObservationCheck.Lost
+            || displacedAt > _cut.Sequence
+            || (exists && _sender.Held.Contradicts(seen.Path, isDirectory))
+        )
         {
-            return check == ObservationCheck.Lost || Planted.RenameNotFollowed;
-        }
-
-        // The file that left this path may be the lost one, whose only copy is then the tree's entry here.
-        if (_hasLost && _tracker.FindDisplacement(seen.Entry) is > 0 and long displacedAt)
-        {
-            _owed.Miss(seen.Entry, _cut);
-            if (status.Kind != LocalKind.Missing && displacedAt <= _owed.FirstCut)
-            {
-                _owed.MissUnknown();
-            }
-
+            _owed.Miss(seen.Entry);
             return true;
         }
 
+        if (displacedAt > 0)
+        {
+            _sender.Held.Begin(new HeldChange(seen.Entry, status.Inode, displacedAt));
+        }
+
+        try
+        {
+            return await TrySendObservedAsync(seen, status, isIgnored, (file, target), cancellation);
+        }
+        finally
+        {
+            _sender.Held.End();
+        }
+    }
+
+    private async ValueTask<bool> TrySendObservedAsync(
+        Observation seen,
+        LocalStatus status,
+        bool isIgnored,
+        (ILocalFile? File, byte[]? Target) contents,
+        CancellationToken cancellation
+    )
+    {
         _context.Tree.TryFind(seen.Path, out TreeEntry old);
         if (seen.IsDatabase && status.Kind == LocalKind.File && old.Kind == TreeEntryKind.Directory)
         {
@@ -385,7 +400,8 @@ internal sealed class SyncRound
             await _sender.AddPublishAsync(seen.Path, status.Attributes, default);
         }
 
-        if (isIgnored || (old.Kind == TreeEntryKind.Directory && scope == TreeScope.Subtree && IsProtected(seen.Path)))
+        bool removesDirectory = old.Kind == TreeEntryKind.Directory && status.Kind != LocalKind.Directory;
+        if (isIgnored || (removesDirectory && IsProtected(seen.Path)))
         {
             _sender.WhenApplied(() => _tracker.Confirm(seen));
             return true;
@@ -409,11 +425,11 @@ internal sealed class SyncRound
         {
             await SendDirectoryAsync(seen, status, old);
         }
-        else if (target is not null)
+        else if (contents.Target is { } target)
         {
-            await SendLinkAsync(seen.Path, status, target);
+            await _files.SendLinkAsync(seen.Path, status, target);
         }
-        else if (file is not null)
+        else if (contents.File is { } file)
         {
             await _files.SendAsync(file, seen, seen.Path, move: null, cancellation);
             return true;
@@ -444,7 +460,8 @@ internal sealed class SyncRound
             _owed.MissUnknown();
         }
 
-        if (old.Kind == TreeEntryKind.Free && !_sender.IsDirectory(seen.Path))
+        bool isCreated = _sender.IsDirectory(seen.Path) || _sender.Held.Directories.Contains(seen.Path);
+        if (old.Kind == TreeEntryKind.Free && !isCreated)
         {
             _sender.WhenApplied(() => _tracker.Confirm(seen));
         }
@@ -483,29 +500,6 @@ internal sealed class SyncRound
         }
     }
 
-    private async ValueTask SendLinkAsync(TreePath path, LocalStatus status, byte[] target)
-    {
-        using ITreeContent? old = _context.Tree.Open(path);
-        byte[] oldTarget = new byte[target.Length + 1];
-        if (
-            old?.Entry is not { Kind: TreeEntryKind.Link } link
-            || link.Attributes != status.Attributes
-            || !oldTarget.AsSpan(0, old.Read(0, oldTarget)).SequenceEqual(target)
-        )
-        {
-            await _sender.AddParentsAsync(path);
-            await _sender.AddLinkAsync(path, status.Attributes, target);
-        }
-
-        _sender.WhenApplied(() =>
-        {
-            if (_context.Tree.TryFind(path, out TreeEntry entry))
-            {
-                _context.Manifest.Add(path, status, entry.Version);
-            }
-        });
-    }
-
     private async Task DeleteAsync(bool isCutSent)
     {
         foreach (Observation seen in _missing)
@@ -539,6 +533,7 @@ internal sealed class SyncRound
                 || _tracker.Check(seen, _cut, TreeScope.Subtree) != ObservationCheck.Valid
                 || entry.RequiredAt > _cut.Sequence
                 || _sender.IsDirectory(seen.Path)
+                || FindDisplacement(seen.Path, isDirectory: false) > 0
             )
             {
                 return false;

@@ -18,6 +18,7 @@ public sealed class DirectorySyncTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         (_files, _log) = (new ModelFileSystem(_clock), await LocalPageLog.OpenAsync(_clock));
+        _log.CommandBytesMax = 24 << 10;
         var context = new SyncContext(
             [TreePath.Of(ModelFileSystem.RootName)],
             _files,
@@ -130,9 +131,153 @@ public sealed class DirectorySyncTests : IAsyncLifetime
         Assert.Equal(file.Data, _log.Read("r/app.db"));
     }
 
-    private ModelInode Write(ModelInode directory, byte[] data)
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Files_that_swap_names_without_events_stay_in_the_tree(bool isWatched)
     {
-        ModelInode file = _files.Add(directory, "file", LocalKind.File);
+        _files.WatchLimit = isWatched ? int.MaxValue : 1;
+        ModelInode directory = AddDirectory("d");
+        (ModelInode a, ModelInode b) = (WriteLarge(directory, "a"), WriteLarge(directory, "b"));
+        await CommitAsync();
+
+        _files.Rename(a, directory, "c");
+        _files.Rename(b, directory, "a");
+        _files.Rename(a, directory, "b");
+        if (isWatched)
+        {
+            _files.Report(FileEventKind.Overflow, "r");
+        }
+
+        await CommitKeepingAsync((a, "r/d/a"), (b, "r/d/b"));
+    }
+
+    [Fact]
+    public async Task A_file_stays_in_the_tree_when_its_new_directory_takes_its_name()
+    {
+        ModelInode file = WriteLarge(_files.Root, "a");
+        await CommitAsync();
+
+        ModelInode directory = AddDirectory("new");
+        _files.Rename(file, directory, "file");
+        _files.Rename(directory, _files.Root, "a");
+
+        await CommitKeepingAsync((file, "r/a"));
+    }
+
+    [Fact]
+    public async Task A_file_stays_in_the_tree_when_another_takes_the_name_of_its_old_directory()
+    {
+        ModelInode directory = AddDirectory("d");
+        (ModelInode a, ModelInode b) = (WriteLarge(directory, "a"), WriteLarge(_files.Root, "b"));
+        await CommitAsync();
+
+        _files.Rename(a, AddDirectory("new"), "a");
+        _files.Delete(directory);
+        _files.Rename(b, _files.Root, "d");
+
+        await CommitKeepingAsync((a, "r/d/a"), (b, "r/b"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Files_that_swap_names_through_a_new_directory_stay_in_the_tree(bool movesDuringPass)
+    {
+        (ModelInode a, ModelInode b) = (WriteLarge(_files.Root, "a"), WriteLarge(_files.Root, "b"));
+        await CommitAsync();
+
+        _files.Rename(a, AddDirectory("new"), "a");
+        _files.Rename(b, _files.Root, "a");
+        _files.Rename(a, _files.Root, "b");
+        _files.Opening = path =>
+        {
+            if (movesDuringPass && path == "r/b" && a.Path == "r/b")
+            {
+                _files.Rename(a, AddDirectory("later"), "a");
+            }
+        };
+
+        await CommitKeepingAsync((a, "r/a"), (b, "r/b"));
+    }
+
+    [Fact]
+    public async Task Later_files_that_keep_moving_do_not_hold_a_swap()
+    {
+        (ModelInode a, ModelInode b) = (WriteLarge(_files.Root, "a"), WriteLarge(_files.Root, "b"));
+        await CommitAsync();
+
+        _files.Rename(a, AddDirectory("new"), "a");
+        _files.Rename(b, _files.Root, "a");
+        _files.Rename(a, _files.Root, "b");
+        int staged = 0;
+        ModelInode file = Stage();
+        _files.Opening = path =>
+        {
+            if (path == file.Path && staged < 100)
+            {
+                _files.Rename(file, AddDirectory($"done{staged}"), "file");
+                file = Stage();
+            }
+        };
+
+        await CommitKeepingAsync((a, "r/a"), (b, "r/b"));
+
+        Assert.InRange(staged, 2, 5);
+
+        ModelInode Stage() => Write(AddDirectory($"new{++staged}"), [(byte)staged]);
+    }
+
+    [Fact]
+    public async Task Constant_rotation_after_an_overflow_does_not_hold_a_commit()
+    {
+        int rotations = 0;
+        Array.ForEach(["0", "1", "2"], name => Write(_files.Root, [0], name));
+        await CommitAsync();
+
+        _files.Report(FileEventKind.Overflow, "r");
+        _files.Opening = _ =>
+        {
+            if (++rotations < 100)
+            {
+                _files.Rename(_files.Find("r/1")!, _files.Root, "2");
+                _files.Rename(_files.Find("r/0")!, _files.Root, "1");
+                Write(_files.Root, [(byte)rotations], "0");
+            }
+        };
+        await CommitAsync();
+
+        Assert.InRange(rotations, 3, 12);
+    }
+
+    // Checks after every log entry that the tree has each file at its old path or its present one.
+    private async Task CommitKeepingAsync(params (ModelInode File, string OldPath)[] files)
+    {
+        List<string> missing = [];
+        _log.Applied = () =>
+            missing.AddRange(
+                files
+                    .Where(each => !Has(each.OldPath, each.File) && !Has(each.File.Path, each.File))
+                    .Select(static each => each.OldPath)
+            );
+
+        await CommitAsync();
+
+        Assert.Empty(missing);
+        Assert.All(files, each => Assert.True(Has(each.File.Path, each.File), each.File.Path));
+
+        bool Has(string path, ModelInode file) => _log.Read(path).AsSpan().SequenceEqual(file.Data);
+    }
+
+    private ModelInode AddDirectory(string name) => _files.Add(_files.Root, name, LocalKind.Directory);
+
+    // The contents need more than one log entry.
+    private ModelInode WriteLarge(ModelInode directory, string name) =>
+        Write(directory, [.. Enumerable.Repeat((byte)name[0], 3 * Small)], name);
+
+    private ModelInode Write(ModelInode directory, byte[] data, string name = "file")
+    {
+        ModelInode file = _files.Add(directory, name, LocalKind.File);
         _files.Write(file, data);
         return file;
     }

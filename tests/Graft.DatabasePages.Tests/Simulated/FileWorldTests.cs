@@ -23,9 +23,14 @@ public sealed class FileWorldTests
     }
 
     [Theory]
+    [InlineData(46)]
+    [InlineData(63)]
+    [InlineData(160)]
+    [InlineData(271)]
     [InlineData(355)]
     [InlineData(1005)]
     [InlineData(1599)]
+    [InlineData(1605)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]

@@ -327,7 +327,6 @@ internal sealed partial class FileWorld
         if (_random.Chance(_refusals))
         {
             Note("refused");
-            _run.HasRefusal = true;
             throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
         }
     }
@@ -342,20 +341,12 @@ internal sealed partial class FileWorld
                 || _settings.Exists(version => version.AsSpan().SequenceEqual(settings)),
             "a file that is replaced by renames must never be incomplete"
         );
-        if (_run is not { } run)
+        if (_run is null)
         {
             return;
         }
 
-        // If Graft doesn't learn where a file went, it orders the changes by a heuristic until the round ends.
-        // A directory that replaces a file must reach the tree before that file can reappear inside it.
-        ModelFileSystem files = run.Machine.Files;
-        bool isBlind = files.HasLostEvents || files.WatchLimit < int.MaxValue || run.HasRefusal;
-        foreach (
-            FileDependency file in _confirmed.Values.Where(file =>
-                !(isBlind && file.IsRenamed) && !file.IsBelowFormerName
-            )
-        )
+        foreach (FileDependency file in _confirmed.Values)
         {
             ModelCheck.True(file.IsIn(_log), $"the files of a confirmed commit must stay in the tree: {file}");
         }
@@ -465,8 +456,6 @@ internal sealed partial class FileWorld
 
         /// <summary>The commits of the current turn, of which only the last can be unfinished.</summary>
         internal List<Task> Commits { get; } = [];
-
-        internal bool HasRefusal { get; set; }
 
         /// <summary>The number of rounds in the current turn.</summary>
         internal int Rounds { get; set; }

@@ -331,13 +331,6 @@ internal sealed class FileDependency(ModelInode file)
 
     internal ModelInode File => file;
 
-    /// <summary>Whether the file has been renamed since this version.</summary>
-    internal bool IsRenamed => _names.Count > 1;
-
-    /// <summary>Whether a directory above the file has taken one of the file's own former names.</summary>
-    internal bool IsBelowFormerName =>
-        _names.Exists(name => file.Path.StartsWith($"{name}/", StringComparison.Ordinal));
-
     public override string ToString() => $"{string.Join(" or ", _names)} with {_stableBytes} of {_data.Length} bytes";
 
     internal void Rewrite(int from) => (_stableBytes, _isRewritten) = (Math.Min(_stableBytes, from), true);

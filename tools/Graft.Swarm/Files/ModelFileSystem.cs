@@ -31,7 +31,7 @@ internal sealed class ModelFileSystem : ILocalTree
 
     internal int QueueLimit { get; init; } = int.MaxValue;
 
-    internal int WatchLimit { get; init; } = int.MaxValue;
+    internal int WatchLimit { get; set; } = int.MaxValue;
 
     /// <summary>
     /// Called before each of Graft's calls, so that the application can act between any two. The argument is whether
@@ -47,9 +47,6 @@ internal sealed class ModelFileSystem : ILocalTree
 
     /// <summary>The files that were moved aside, and whether each was reported as merely unconfirmed.</summary>
     internal List<(ModelInode File, bool IsUnconfirmed)> Aside { get; } = [];
-
-    /// <summary>Whether the event queue has overflowed.</summary>
-    internal bool HasLostEvents { get; private set; }
 
     public string Describe(TreePath path) => path.ToString();
 
@@ -109,7 +106,7 @@ internal sealed class ModelFileSystem : ILocalTree
             .FirstOrDefault();
     }
 
-    /// <summary>Reports a mount or an unmount.</summary>
+    /// <summary>Reports a mount, an unmount or an overflow.</summary>
     internal void Report(FileEventKind kind, string path) =>
         _watcher?.Add(new FileEvent(kind, IFileWatcher.Missing, Encoding.UTF8.GetBytes(path), IsDirectory: true, 0));
 
@@ -333,7 +330,6 @@ internal sealed class ModelFileSystem : ILocalTree
         {
             if (_queue.Count >= system.QueueLimit)
             {
-                system.HasLostEvents = true;
                 change = new FileEvent(FileEventKind.Overflow, -1, [], false, 0);
             }
 
