@@ -14,6 +14,7 @@ internal sealed class JournalRecovery(
     // Includes generations that were replaced later, whose files may be gone.
     private readonly Dictionary<ulong, Generation> _mentioned = [];
     private CommitPoint? _last;
+    private string? _readError;
 
     /// <summary>
     /// Replays the journal, cuts off its incomplete end, and opens the base files of the last commit.
@@ -35,6 +36,7 @@ internal sealed class JournalRecovery(
             throw health.GiveUp(
                 $"{directory.PathOf(StoreNames.Segment(_last?.Segment.Number ?? durable.FirstSegment))} is damaged "
                     + $"after offset {_last?.Length ?? 0}, or a segment is missing."
+                    + (_readError is null ? "" : $" {_readError}")
             );
         }
 
@@ -105,6 +107,7 @@ internal sealed class JournalRecovery(
         catch (DiskException failure) when (StoreHealth.IsUnreadable(failure))
         {
             // Treated like a torn record, which is corruption only within the durable extent.
+            _readError = failure.Message;
             return false;
         }
     }

@@ -20,6 +20,7 @@ internal class TestedDiskMachine(
     // Snapshot images and digests that were handed to the node. If the process dies, the node never disposes them.
     private readonly List<IDisposable> _outstanding = [];
     private int _committed;
+    private bool _isOpening = true;
 
     // The number of commands in the state when it was last opened or restored.
     private int _recovered;
@@ -39,9 +40,26 @@ internal class TestedDiskMachine(
     /// <summary>The number of commands in the committed state.</summary>
     private protected int Committed => _committed;
 
+    // A state machine that can't read its state may discard the state if it says so. Only the simulated disk's injected
+    // errors excuse that: damage that a crash left behind is still a violation.
+    void IDiskStateMachine.ReportTo(Action<string> notice, Action<Exception> halt) =>
+        machine.ReportTo(
+            text =>
+            {
+                if (_isOpening && text.Contains("input/output error", StringComparison.Ordinal))
+                {
+                    Subject.Promised.Remove(Node);
+                }
+
+                notice(text);
+            },
+            halt
+        );
+
     public virtual async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         IReadOnlyList<StateRow> rows = await machine.OpenAsync(context);
+        _isOpening = false;
         RecordIntact(rows.Count == 0);
         LogIndex promised = Subject.Promised.GetValueOrDefault(Node);
         History.Require(

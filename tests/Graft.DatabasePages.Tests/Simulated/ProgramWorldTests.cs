@@ -33,6 +33,25 @@ public sealed class ProgramWorldTests
     }
 
     [Fact]
+    public void A_replica_that_meets_a_read_error_when_it_opens_is_rebuilt_from_the_log()
+    {
+        List<string> trace = [];
+
+        NodeSeedReport report = NodeWorld.Run(
+            28,
+            new NodeRunSettings
+            {
+                Seconds = 11,
+                Subject = new ProgramSubject().Subject,
+                Trace = trace.Add,
+            }
+        );
+
+        Assert.True(report.Failure is null, $"{report.Failure}\n{report.Where}");
+        Assert.Contains(trace, static line => line.Contains("is rebuilt from the log", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Each_planted_bug_of_the_supervisor_changes_some_line()
     {
         const string Project = "Graft.Supervisor";
