@@ -247,7 +247,7 @@ internal sealed class ProgramCalls
     {
         if (
             ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
-            && !_databases.TryFind(file.Identity, out _, out _)
+            && !(_databases.TryFind(file.Identity, out int found, out _) && _databases.IsPromoted(found))
         )
         {
             _files.OnTruncate(call.Process, descriptor, file);
@@ -260,13 +260,13 @@ internal sealed class ProgramCalls
         }
         else if (TryFind(call, descriptor, out int database, out FileRole role))
         {
-            // SQLite empties a main file only under its lock. libuv's uv__fs_copyfile and .NET's FileMode.Create
+            // SQLite empties a main file only in a rollback. libuv's uv__fs_copyfile and .NET's FileMode.Create
             // truncate after the open, instead of passing O_TRUNC.
             if (
                 length == 0
                 && role == FileRole.Main
                 && _databases.IsPromoted(database)
-                && !_databases.IsLocked(database)
+                && !_databases.IsInUse(database)
                 && ProcessFolder.TryReadPosition(call.Process, descriptor, out _, out int flags)
                 && (flags & (Linux.WriteOnly | Linux.ReadWrite)) != 0
             )

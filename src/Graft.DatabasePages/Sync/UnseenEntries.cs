@@ -1,11 +1,12 @@
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// Finds what the import of a dropped root must leave in the tree, because this machine never had it.
+/// Finds what the import of a dropped root must leave in the tree, because this machine lacks it.
 /// </summary>
 /// <remarks>
 /// While the root wasn't replicated, the application may have moved to a machine with an empty or outdated directory.
-/// The absence of a file there is no deletion, and an older copy is no change.
+/// The directory may also have been emptied, for example with its container. A missing file is therefore never taken as
+/// a deletion, and an older copy is no change.
 /// </remarks>
 internal static class UnseenEntries
 {
@@ -36,8 +37,8 @@ internal static class UnseenEntries
                     TreeEntryKind.Directory => Visit(path),
                     TreeEntryKind.Database => true,
                     _ when database != path && context.Tree.TryFind(database, out _) => unseen.Contains(database),
-                    _ => !seen.Contains(entry.Version)
-                        && (local.Kind == LocalKind.Missing || context.Manifest.IsReplicated(path, local)),
+                    _ => local.Kind == LocalKind.Missing
+                        || (!seen.Contains(entry.Version) && context.Manifest.IsReplicated(path, local)),
                 };
                 hasUnseen |= isKept;
 

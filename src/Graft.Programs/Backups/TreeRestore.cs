@@ -155,7 +155,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         if (item.Kind == TreeEntryKind.Directory)
         {
             _directories[path] = attributes;
-            if (old is null || found.Attributes != attributes)
+            if (old is null || found.Attributes != attributes || found.IsDropped)
             {
                 await AddAsync(batch => batch.TryAddDirectory(path, attributes, isIncomplete: path.IsRoot));
             }

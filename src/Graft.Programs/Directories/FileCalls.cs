@@ -73,6 +73,13 @@ internal static unsafe class FileCalls
     /// <inheritdoc cref="ILocalFile.FindData"/>
     internal static long FindData(int descriptor, long offset)
     {
+        // OpenZFS without its fix for issue 15526 can report a hole in data that was just written.
+        const long Zfs = 0x2FC12FC1;
+        if (FileSystemType(descriptor) == Zfs)
+        {
+            return offset;
+        }
+
         // SEEK_DATA fails with ENXIO if only a hole follows (lseek(2)).
         const int SeekData = 3;
         const int NoData = 6;

@@ -245,7 +245,8 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     // Returns whether the main file can be used as it is. It must not share its contents with a hard-linked backup, and
-    // this process must be allowed to change its mode.
+    // this process must be allowed to change its mode. A WAL or its index may belong to an outside connection, which
+    // only a new file separates from the application (databaseIsUnmoved in SQLite's pager.c).
     private static bool IsCurrent(ProgramDatabase database, PageSource source, ulong checksum)
     {
         string path = database.RealPath;
@@ -254,7 +255,8 @@ internal sealed class ProgramFiles : IDisposable
             && Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus file)
             && file.LinkCount == 1
             && (Environment.IsPrivilegedProcess || file.Ownership.User == (uint)Linux.Call(SystemCall.User))
-            && new FileInfo(path + "-wal") is not { Exists: true, Length: > 0 }
+            && !File.Exists(path + "-wal")
+            && !File.Exists(path + "-shm")
             && replica?.Pages is { } pages
             && file.Length == (long)pages.PageCount * pages.PageSize
             && checksum == pages.Checksum;

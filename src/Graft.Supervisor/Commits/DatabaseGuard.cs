@@ -117,6 +117,9 @@ internal sealed partial class DatabaseGuard
     /// <inheritdoc cref="GuardReports.HasFailed"/>
     internal bool HasFailed => _reports.HasFailed;
 
+    /// <summary>Whether the journal holds a transaction that is incomplete or being rolled back.</summary>
+    internal bool HasHotJournal => _journal.IsHot();
+
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 

@@ -41,8 +41,11 @@ internal interface IGuardedDatabases
     /// <param name="ownDescriptors">The number of read-write descriptors that the call itself uses.</param>
     bool TryRelease(ReadOnlySpan<byte> realPath, int ownDescriptors = 0);
 
-    /// <summary>Returns whether a process holds one of SQLite's locks on a promoted database.</summary>
-    bool IsLocked(int database);
+    /// <summary>
+    /// Returns whether SQLite may be changing a promoted database: a process holds one of its locks, or its journal is
+    /// hot. With <c>nolock=1</c> or a dot-file VFS, the journal is the only sign.
+    /// </summary>
+    bool IsInUse(int database);
 
     /// <summary>
     /// Returns whether a path belongs to a database that was just released for a call that the kernel hasn't executed

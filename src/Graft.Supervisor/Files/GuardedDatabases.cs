@@ -286,7 +286,8 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
     public bool IsPromoted(int database) => database != Unguarded;
 
-    public bool IsLocked(int database) => _databases[database]!.Files!.IsLockedBySqlite;
+    public bool IsInUse(int database) =>
+        _databases[database]!.Files!.IsLockedBySqlite || _databases[database]!.Guard!.HasHotJournal;
 
     public string PathOf(int database) => (database == Unguarded ? _found : _databases[database])!.ToString();
 

@@ -482,10 +482,27 @@ public sealed class ProgramDirectoriesTests : IAsyncLifetime
         File.Delete(_first["deleted"]);
         await _first.StartAsync();
 
-        Assert.Equal(["added File", "edited File", "outdated File", "unseen Directory"], ListTree());
+        Assert.Equal(["added File", "deleted File", "edited File", "outdated File", "unseen Directory"], ListTree());
         Assert.Equal(("while dropped", "while dropped"), (ReadTree("added"), ReadTree("edited")));
         Assert.Equal(("replicated later", "replicated later"), (_first.Read("outdated"), _first.Read("unseen/file")));
         Assert.Empty(_first.ReadAside());
+    }
+
+    [Fact]
+    public async Task A_directory_that_was_emptied_while_it_was_not_replicated_gets_its_files_back()
+    {
+        _first.Write("photo", "uploaded");
+        _first.Write("album/cover", "uploaded too");
+        await _first.StartAsync();
+        await _first.StopAsync();
+
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+        File.Delete(_first["photo"]);
+        Directory.Delete(_first["album"], recursive: true);
+        await _first.StartAsync();
+
+        Assert.Equal(("uploaded", "uploaded too"), (ReadTree("photo"), ReadTree("album/cover")));
+        Assert.Equal(("uploaded", "uploaded too"), (_first.Read("photo"), _first.Read("album/cover")));
     }
 
     [Fact]

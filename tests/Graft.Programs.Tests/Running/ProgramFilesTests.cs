@@ -362,11 +362,15 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Make(files);
         files.EndRun();
         File.SetLastWriteTimeUtc(FilePath, DateTime.UnixEpoch);
-        Write(FilePath + "-shm", "left over");
 
         Assert.Equal([Shop.RealPath], Make(files));
 
-        Assert.Equal((DateTime.UnixEpoch, false), (File.GetLastWriteTimeUtc(FilePath), File.Exists(FilePath + "-shm")));
+        Assert.Equal(DateTime.UnixEpoch, File.GetLastWriteTimeUtc(FilePath));
+        files.EndRun();
+        Write(FilePath + "-shm", "of an outside connection");
+        Make(files);
+        Assert.NotEqual(DateTime.UnixEpoch, File.GetLastWriteTimeUtc(FilePath));
+        Assert.False(File.Exists(FilePath + "-shm"));
         files.EndRun();
         byte[] newer = await CommitAsync();
         Make(files);

@@ -60,6 +60,26 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
+    public void A_first_transaction_without_locks_can_be_rolled_back_after_it_has_spilled()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            c = sqlite3.connect("file:app.db?nolock=1", uri=True, isolation_level=None)
+            c.executescript("pragma cache_size = 1; begin; create table t as select randomblob(200000) a")
+            print(os.path.getsize("app.db") > 0)
+            c.execute("rollback")
+            c.execute("create table u as select 1 a")
+            print(c.execute("select name from sqlite_master").fetchall())
+            """
+        );
+
+        Assert.Equal((0, "True\n[('u',)]\n"), (node.WaitForExit(), node.Output));
+    }
+
+    [Fact]
     public void A_database_with_an_idle_connection_that_holds_no_lock_cannot_be_emptied()
     {
         using NodeDouble node = _folder.Start(
