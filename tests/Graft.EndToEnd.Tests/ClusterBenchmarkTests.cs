@@ -19,7 +19,8 @@ public sealed class ClusterBenchmarkTests : IAsyncDisposable
     [Fact]
     public async Task The_benchmark_reports_call_costs_and_a_machine_baseline()
     {
-        _benchmark = Start("--rounds", "1", "--seconds", "0.1", "--warm", "0", "--clients", "1", "--inside", "--json");
+        // Linux reports another process's CPU time in ticks of 10 ms, so a few writes can cost none.
+        _benchmark = Start("--rounds", "1", "--seconds", "2", "--warm", "0", "--clients", "8", "--inside", "--json");
 
         double flush = await NumberAsync("flush");
         double perSecond = await NumberAsync("perSecond");
