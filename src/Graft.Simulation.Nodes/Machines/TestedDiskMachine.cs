@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 
 namespace Graft.Simulation.Nodes;
 
@@ -58,7 +59,21 @@ internal class TestedDiskMachine(
 
     public virtual async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
-        IReadOnlyList<StateRow> rows = await machine.OpenAsync(context);
+        IReadOnlyList<StateRow> rows;
+        try
+        {
+            rows = await machine.OpenAsync(context);
+        }
+        catch (Exception failure)
+            when (failure.InnerException is DiskException cause
+                && cause.Operation.StartsWith("flush", StringComparison.Ordinal)
+            )
+        {
+            // The state can't be trusted after a failed fsync, so the next start may discard it.
+            Subject.Promised.Remove(Node);
+            throw;
+        }
+
         _isOpening = false;
         RecordIntact(rows.Count == 0);
         LogIndex promised = Subject.Promised.GetValueOrDefault(Node);

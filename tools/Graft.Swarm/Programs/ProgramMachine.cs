@@ -18,6 +18,9 @@ internal sealed class ProgramMachine(PageStateMachine machine) : IDiskStateMachi
 
     internal bool IsGivenUp => machine.IsDiscarded;
 
+    void IDiskStateMachine.ReportTo(Action<string> notice, Action<Exception> halt) =>
+        ((IDiskStateMachine)machine).ReportTo(notice, halt);
+
     public ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context) => machine.OpenAsync(context);
 
     public ValueTask ApplyAsync(CommandBatch batch) => machine.ApplyAsync(batch);
