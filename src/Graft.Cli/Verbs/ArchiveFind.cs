@@ -29,9 +29,9 @@ internal static class ArchiveFind
             Examples = ["graft archive find /backups/graft \"DELETE FROM orders\" --since 2h"],
             Remarks =
             [
-                "The search ignores case and differences in whitespace. The user is shown only",
-                "for writes made with restricted permissions. Uploaded database files aren't",
-                "searched. The exit code is 8 if part of the log is missing or unreadable.",
+                "The search ignores case and differences in whitespace. The output shows who made",
+                "a write only if that user had restricted permissions. Uploaded database files",
+                "aren't searched. The exit code is 8 if part of the log is missing or unreadable.",
             ],
         };
         input.AddTo(verb);

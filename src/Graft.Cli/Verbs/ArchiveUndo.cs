@@ -43,12 +43,14 @@ internal static partial class ArchiveUndo
             Remarks =
             [
                 "All later writes are kept. If a newer row has taken the rowid of a deleted row, the",
-                "deleted row gets a new rowid, and its restored children follow. A row that a later",
-                "write also changed, or whose owner is ambiguous, is skipped, listed and copied to a",
-                "side table. A dropped table is created again. Rows that the write inserted are kept.",
-                "All rows are restored in one transaction. Triggers can still reject a row and",
-                "maintain virtual tables such as full-text indexes, but their other writes are",
-                "suspended. The exit code is 11 if anything is not restored.",
+                "deleted row gets a new rowid, and foreign keys in the restored rows are updated",
+                "to match. A row is skipped if a later write also changed it, or if its parent",
+                "row is ambiguous. Skipped rows are listed and copied to a separate table. A",
+                "dropped table is created again. Rows that the write inserted are kept.",
+                "All rows are restored in one transaction. During the undo, triggers can still",
+                "reject a row and update virtual tables such as full-text indexes. All other",
+                "writes by triggers are suppressed. The exit code is 11 if anything is not",
+                "restored.",
             ],
         };
         input.AddTo(verb);

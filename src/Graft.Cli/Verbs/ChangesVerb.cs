@@ -34,10 +34,11 @@ internal static class ChangesVerb
             Remarks =
             [
                 "First run graft configuration set changes=on. Each transaction ends with a",
-                "commit line, whose position resumes the stream on any node. If a node fails,",
-                "the command continues on another node without gaps or duplicates. With --rows,",
-                "a new copy follows each reset. The command runs until Ctrl+C, or until",
-                "--timeout if specified. See graft help row-changes.",
+                "commit line that contains a position. Pass that position to --from to resume the",
+                "stream on any node. If a node fails, the command continues on another node",
+                "without gaps or duplicates. With --rows, the command prints a new copy of the",
+                "rows after each reset, such as a restore. The command runs until Ctrl+C, or",
+                "until --timeout if specified. See graft help row-changes.",
             ],
         };
         return verbs.Calling(verb, (run, connection, cancellation) =>

@@ -16,8 +16,9 @@ internal static class ConfigurationVerb
                 Remarks =
                 [
                     "Five settings are cluster-wide: the membership (see graft member), the time",
-                    "zone, drop-table-cascade, replication and changes. All others are per node and",
-                    "are read at startup. To list them, run graft config explain --node.",
+                    "zone, drop-table-cascade, replication and changes. All other settings are",
+                    "specific to each node, and are read at startup. To list them, run",
+                    "graft config explain --node.",
                 ],
             },
             ShowAsync

@@ -29,9 +29,9 @@ internal static class DumpVerb
             Examples = ["graft dump > orders.sql", "graft dump users | sqlite3 users.db"],
             Remarks =
             [
-                "Prints a consistent snapshot as SQL that sqlite3, graft restore and graft import",
-                "can read. This machine's temporary directory must have enough disk space for a",
-                "copy of the database.",
+                "The command prints a consistent snapshot of the database as SQL that sqlite3,",
+                "graft restore and graft import can read. This machine's temporary directory must",
+                "have enough disk space for a copy of the database.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

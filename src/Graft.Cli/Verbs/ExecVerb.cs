@@ -36,12 +36,13 @@ internal static class ExecVerb
             [
                 "The command, such as a migration, can write to the application's databases, and",
                 "its commits are replicated. If the application is running on another machine,",
-                "graft exec prints a notice and exits with code 0 without running the command,",
-                "so you can use the same crontab on every machine. Add -q in a crontab.",
-                "Without -q, if the application keeps failing, any machine runs the command",
-                "and keeps the application stopped meanwhile.",
+                "graft exec prints a notice and exits with code 0 without running the command.",
+                "You can therefore use the same crontab on every machine, provided that you add",
+                "-q. Without -q, any machine runs the command if the application is failing",
+                "repeatedly. In that case, the application stays stopped until the command exits.",
                 "Only the application's user and root can use graft exec. The command runs as",
                 "the application's user.",
+                "If you pass SQL without --, graft exec is an alias of graft command.",
             ],
         };
         return verbs.With(verb, RunAsync);

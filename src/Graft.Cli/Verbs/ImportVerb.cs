@@ -116,10 +116,12 @@ internal static class ImportVerb
             Remarks =
             [
                 "The command detects and prints the encoding, the separator, and the column names",
-                "and types. Use flags to override them. 99.90, 1.5e3, 1,234.50 and 1.234,50 are",
-                "stored as numbers, and markers such as N/A among numbers as NULL. Codes (007)",
-                "and versions (1.9, 1.10) are stored as text. A note explains each such choice.",
-                "A file that can't be stored as written is rejected before anything is sent.",
+                "and types. Use flags to override the detected settings. Values such as 99.90,",
+                "1.5e3, 1,234.50 and 1.234,50 are stored as numbers. In a numeric column, markers",
+                "such as N/A are stored as NULL. Codes (007) and versions (1.9, 1.10) are stored",
+                "as text. The command prints a note that explains each of these decisions. If a",
+                "file can't be imported without altering its data, the command rejects the file",
+                "before it sends any rows.",
                 "Rows are committed in batches of half a megabyte. If the import stops early, it",
                 "prints a command that resumes the import.",
             ],

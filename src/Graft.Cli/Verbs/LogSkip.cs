@@ -29,7 +29,8 @@ internal static class LogSkip
                 "You can skip only the entry at which the leader has halted, either because the",
                 "entry repeatedly crashes the node or because the state machine throws. All nodes",
                 "continue without the write, and the client is notified that it was not applied.",
-                "Under effects replication, writes executed on top of that one are void too.",
+                "Under effects replication, later writes that were executed on top of the skipped",
+                "write are also discarded.",
                 "For step-by-step instructions, run graft help crash-loop.",
             ],
         };

@@ -20,7 +20,7 @@ internal static class LogVerb
                 "Most of these commands read a local data directory and change nothing. Stop the",
                 "node first, because the end of the log can appear corrupt while the node is",
                 "writing. Without a directory, the commands query the running node given by -c.",
-                "verify requires a directory.",
+                "graft log verify always requires a directory.",
             ],
         };
         verb.Subcommands.Add(Inspect(verbs));

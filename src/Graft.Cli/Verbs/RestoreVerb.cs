@@ -41,10 +41,11 @@ internal static class RestoreVerb
                 "For an archive, the default is the latest restore point. Use --before or --at to",
                 "choose another. If that point can't be restored exactly, the command fails",
                 "unless you add --allow-older.",
-                "A backup of an application's own state machine is restored with --to, into the",
-                "empty data directory of the first node of a new cluster.",
-                "Under graft run, a restore stops the application, and can also replace its files",
-                "with a directory's. For details, run graft help run-backups.",
+                "To restore a backup of an application's own state machine, pass an empty data",
+                "directory as --to. Then start the first node of a new cluster with it.",
+                "Under graft run, a restore stops the application. The restore can also replace",
+                "the application's files with the contents of a directory.",
+                "For details, run graft help run-backups.",
             ],
         };
         archive.AddTo(verb);

@@ -17,9 +17,9 @@ internal static class WebhookVerb
         {
             Remarks =
             [
-                "The leader posts each transaction at least once and in order, signed as",
-                "Standard Webhooks specifies. Nodes call only the hosts that they were started",
-                "with (--webhook-host). See graft help row-changes.",
+                "The leader posts each transaction at least once and in order. Requests are",
+                "signed according to the Standard Webhooks specification. A node calls only the",
+                "hosts that its --webhook-host flag allows. See graft help row-changes.",
             ],
         };
         verb.Subcommands.Add(Add(verbs));

@@ -111,7 +111,7 @@ public sealed class ServerOptions
     /// null, authentication is off as long as no users exist.
     /// </summary>
     /// <remarks>
-    /// The node reloads the file when it changes. To rotate the secret, list several, one per line
+    /// The node reloads the file when it changes. To rotate the secret, list several secrets in the file, one per line
     /// (docs/operations/security.md).
     /// </remarks>
     public string? SecretFile { get; set; }

@@ -57,7 +57,9 @@ public sealed class NodeOptions
     /// random characters long. If set, only nodes and clients that have the secret can connect. Set this if the node is
     /// reachable from other machines. The file is read at startup.
     /// </summary>
-    /// <remarks>To rotate the secret, list several, one per line. The node itself uses the first.</remarks>
+    /// <remarks>
+    /// To rotate the secret, list several secrets in the file, one per line. The node itself uses the first secret.
+    /// </remarks>
     public string? SecretFile { get; set; }
 
     /// <summary>Gets or sets the TLS certificates that encrypt connections between nodes and from clients.</summary>
@@ -74,9 +76,9 @@ public sealed class NodeOptions
     public bool Found { get; set; }
 
     /// <summary>
-    /// Gets or sets whether to bootstrap the cluster immediately. Otherwise the node first listens for about six
-    /// seconds to detect an existing cluster that has a member at the same address, except on a loopback address or
-    /// port 0. Set this to replace a cluster deliberately.
+    /// Gets or sets whether to bootstrap the cluster immediately. Otherwise the node first listens for 5.5 s to detect
+    /// an existing cluster that has a member at the same address. A node on a loopback address or port 0 skips this
+    /// check. Set this option to replace a cluster deliberately.
     /// </summary>
     public bool ForceNew { get; set; }
 
@@ -103,12 +105,12 @@ public sealed class NodeOptions
     public IList<NodeAddress> Peers { get; private set; } = [];
 
     /// <summary>
-    /// Gets or sets the number of nodes that the cluster starts with. If set, a name in <see cref="Peers"/> stands for
-    /// all of its IP addresses, and no cluster is bootstrapped until this many nodes have been found. If zero, each
-    /// peer is one node. Required if there is only one peer.
+    /// Gets or sets the number of nodes that the cluster starts with. If set, a name in <see cref="Peers"/> can resolve
+    /// to the IP addresses of several nodes. No cluster is then bootstrapped until the specified number of nodes has
+    /// been found. If the value is zero, each peer is one node. Required if there is only one peer.
     /// </summary>
     /// <remarks>
-    /// With a number below the actual number of nodes, incomplete DNS responses could result in two clusters.
+    /// If the value is lower than the actual number of nodes, incomplete DNS responses could result in two clusters.
     /// </remarks>
     public int BootstrapExpect { get; set; }
 
@@ -167,8 +169,8 @@ public sealed class NodeOptions
     /// priority. Must be between 50 ms and one hour.
     /// </summary>
     /// <remarks>
-    /// Each time the node loses leadership within 30 delays of taking over, it waits four times as long, up to 256
-    /// delays.
+    /// The wait quadruples each time the node loses leadership soon after taking over, which means within 30 times this
+    /// value. The maximum wait is 256 times this value.
     /// </remarks>
     public TimeSpan LeaderPriorityDelay { get; set; } = TimeSpan.FromSeconds(10);
 
@@ -233,9 +235,9 @@ public sealed class NodeOptions
     public TimeSpan CompareInterval { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Gets or sets how far this node's clock may be ahead of most voters' clocks. Beyond that, the node gives up
-    /// leadership and logs event 1214. The time that state machines see never goes backwards, so a single clock that is
-    /// years ahead would otherwise distort that time for years.
+    /// Gets or sets how far this node's clock may be ahead of most voters' clocks. If its clock is further ahead, the
+    /// node gives up leadership and logs event 1214. Command timestamps never decrease, so without this limit, one
+    /// clock that is years ahead would make the timestamps wrong for years.
     /// </summary>
     public TimeSpan ClockBound { get; set; } = TimeSpan.FromSeconds(10);
 
@@ -256,7 +258,8 @@ public sealed class NodeOptions
     /// </summary>
     /// <remarks>
     /// With small segments, the node takes snapshots earlier than <see cref="SnapshotLogBytes"/> specifies and retains
-    /// no <see cref="TrailingEntries"/>. With the smallest size, this starts at about 20 MiB of log.
+    /// no <see cref="TrailingEntries"/>. With the smallest segment size, these early snapshots start when the log
+    /// reaches about 20 MiB.
     /// </remarks>
     public long SegmentBytes { get; set; } = 16 << 20;
 
