@@ -16,12 +16,14 @@ internal sealed class ArchiveInput
 
     private readonly Option<bool> _allowsPlain = new("--allow-unencrypted")
     {
-        Description = "Also read objects from before the key was added, which can't be authenticated",
+        Description =
+            "Also read archive objects that were stored before encryption was enabled. Graft can't verify that such "
+            + "objects are authentic",
     };
 
     private readonly Option<string?> _id = new("--cluster-id")
     {
-        Description = "Cluster to read, if several share the archive (listed by graft archive)",
+        Description = "The cluster to read, if several clusters share the archive. graft archive lists their IDs",
         HelpName = "id",
     };
 

@@ -12,25 +12,29 @@ internal sealed class ArchiveRestore
 
     private readonly Option<string?> _before = new("--before")
     {
-        Description = "Restore an archive to just before this log entry (see graft archive find)",
+        Description = "Restore the data from an archive as it was just before this log entry (see graft archive find)",
         HelpName = "entry",
     };
 
     private readonly Option<string?> _at = new("--at")
     {
-        Description = "Restore an archive to this UTC time, or a relative one such as 2h (two hours ago)",
+        Description =
+            "Restore the data from an archive as it was at this time. Specify a UTC time, or a duration such as 2h "
+            + "for two hours ago",
         HelpName = "time",
     };
 
     private readonly Option<string?> _to = new("--to")
     {
-        Description = "Restore an archive to this new path, or a state machine's backup to this data directory",
+        Description =
+            "Write the restored data to this path instead of the cluster. Specify a new path for an archive, or an "
+            + "empty data directory for a backup of a custom state machine",
         HelpName = "path",
     };
 
     private readonly Option<bool> _allowsOlder = new("--allow-older")
     {
-        Description = "If an archive can't restore the requested point, restore the nearest earlier one",
+        Description = "If the requested point can't be restored from the archive, restore the nearest earlier point",
     };
 
     private readonly Option<string?> _database = new("--database")

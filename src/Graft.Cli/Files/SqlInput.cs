@@ -24,8 +24,8 @@ internal sealed class SqlInput
     private readonly Option<string[]> _parameters = new("--param", "-p")
     {
         Description =
-            "Bind a value to :name, @name or $name in the SQL: a number, NULL, x'beef' or text. "
-            + "A value in single quotes is always text. May be repeated",
+            "Bind a value to the SQL parameter :name, @name or $name; may be repeated. The value can be a number, "
+            + "NULL, a blob such as x'beef', or text. A value in single quotes is always text",
         HelpName = "name=value",
     };
 

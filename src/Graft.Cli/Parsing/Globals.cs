@@ -29,7 +29,7 @@ internal sealed class Globals
         Choice(
             "--output",
             "-o",
-            "Output format; wide shows all columns, sheet is CSV for spreadsheets (or GRAFT_OUTPUT)",
+            "Output format (or GRAFT_OUTPUT). Use wide to show all columns, and sheet for CSV that suits spreadsheets",
             "table",
             "wide",
             "json",

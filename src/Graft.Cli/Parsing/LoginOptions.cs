@@ -39,7 +39,7 @@ internal sealed class LoginOptions
     );
     private readonly Option<string?> _secretFile = Text(
         "--secret-file",
-        "File containing the cluster secret, for graft start or to authenticate without a user",
+        "File containing the cluster secret. Use it to start a node, or to authenticate a command without a user",
         "path"
     );
     private readonly Option<bool> _tls = new("--tls")

@@ -23,7 +23,8 @@ internal static class AllowFlags
 
     internal static readonly Option<string[]> WebhookHost = new("--webhook-host")
     {
-        Description = "Let webhooks call this host, on any port or on the given one; may be repeated",
+        Description =
+            "Allow webhook requests to this host; may be repeated. If you omit the port, all ports are allowed",
         HelpName = "host[:port]",
     };
 

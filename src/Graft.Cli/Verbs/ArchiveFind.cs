@@ -18,7 +18,9 @@ internal static class ArchiveFind
         };
         var since = new Option<string?>("--since")
         {
-            Description = "Search only writes since this time (UTC) or duration ago, such as 2h",
+            Description =
+                "Search only the writes made since this time. Specify a UTC time, or a duration such as 2h for two "
+                + "hours ago",
             HelpName = "time",
         };
         var input = new ArchiveInput();
@@ -29,9 +31,11 @@ internal static class ArchiveFind
             Examples = ["graft archive find /backups/graft \"DELETE FROM orders\" --since 2h"],
             Remarks =
             [
-                "The search ignores case and differences in whitespace. The output shows who made",
-                "a write only if that user had restricted permissions. Uploaded database files",
-                "aren't searched. The exit code is 8 if part of the log is missing or unreadable.",
+                "The search ignores case and differences in whitespace. The output names the user",
+                "who made a write, unless that user had full access to the database. The search",
+                "doesn't look inside database files that were uploaded to the cluster, for",
+                "example by graft restore. The exit code is 8 if part of the archived log is",
+                "missing or unreadable.",
             ],
         };
         input.AddTo(verb);

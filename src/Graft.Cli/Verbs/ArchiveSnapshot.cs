@@ -13,8 +13,9 @@ internal static class ArchiveSnapshot
                 Examples = ["graft archive snapshot", "graft archive snapshot -c 10.0.0.1:8080"],
                 Remarks =
                 [
-                    "The leader takes a snapshot that includes all committed writes, uploads it, and",
-                    "reads it back. The exit code is 0 only once the snapshot is stored.",
+                    "The leader takes a snapshot that includes all committed writes, uploads the",
+                    "snapshot, and downloads it again as a check. The command exits with code 0 only",
+                    "after the snapshot is stored in the archive.",
                 ],
             },
             async (run, cancellation) =>

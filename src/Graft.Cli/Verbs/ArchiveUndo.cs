@@ -42,15 +42,19 @@ internal static partial class ArchiveUndo
             Examples = ["graft archive undo /backups/graft 48214 --dry-run", "graft archive undo /backups/graft 48214"],
             Remarks =
             [
-                "All later writes are kept. If a newer row has taken the rowid of a deleted row, the",
-                "deleted row gets a new rowid, and foreign keys in the restored rows are updated",
-                "to match. A row is skipped if a later write also changed it, or if its parent",
-                "row is ambiguous. Skipped rows are listed and copied to a separate table. A",
-                "dropped table is created again. Rows that the write inserted are kept.",
-                "All rows are restored in one transaction. During the undo, triggers can still",
-                "reject a row and update virtual tables such as full-text indexes. All other",
-                "writes by triggers are suppressed. The exit code is 11 if anything is not",
-                "restored.",
+                "The undo restores the rows in one transaction, and keeps all later writes. If",
+                "the original write dropped a table, the undo creates the table again. The undo",
+                "doesn't delete rows that the original write inserted.",
+                "If a newer row has reused the rowid of a deleted row, the undo restores the",
+                "deleted row with a new rowid. Foreign keys in the other restored rows are",
+                "updated to refer to the new rowid.",
+                "The undo skips a row if a later write also changed that row, or if it is unclear",
+                "which parent row a foreign key refers to. The command lists the skipped rows,",
+                "and copies their old values to a separate table. The exit code is 11 if any data",
+                "could not be restored.",
+                "During the undo, triggers can still reject a row, and can still update virtual",
+                "tables such as full-text indexes. The undo suppresses all other writes that",
+                "triggers would make.",
             ],
         };
         input.AddTo(verb);

@@ -26,10 +26,12 @@ internal static class ArchiveVerb
             Examples = ["graft archive /backups/graft", "graft archive \"s3://acme/graft?region=eu-central-1\""],
             Remarks =
             [
-                "Nodes started with --archive copy all writes to the archive. This command lists",
-                "the restorable time ranges (in UTC). It reads the archive directly, so no node",
-                "needs to be running. The exit code is 8 if the archive has no restore point, has",
-                "a gap, lacks its newest writes, or has a corrupt object that may be needed.",
+                "Nodes started with --archive copy all writes to the archive. Without a",
+                "subcommand, graft archive lists the time ranges (in UTC) that you can restore",
+                "to. The command reads the archive directly, so no node needs to be running. The",
+                "exit code is 8 if the archive has no restore point, or if a range of writes or",
+                "the newest writes are missing. The exit code is also 8 if an object that a",
+                "restore may need is corrupt.",
             ],
         };
         input.AddTo(verb, isOfOne: false);

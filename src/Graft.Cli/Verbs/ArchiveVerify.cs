@@ -14,7 +14,9 @@ internal static class ArchiveVerify
         var input = new ArchiveInput();
         var maxAge = new Option<string?>("--max-age")
         {
-            Description = "Fail with exit code 8 unless the archive was up to date within this time, such as 1h",
+            Description =
+                "Exit with code 8 unless the archive was up to date at some point during this recent period, such as "
+                + "the last 1h",
             HelpName = "time",
         };
         var verb = new GraftVerb("verify", "Check that the latest restore point can be restored")
@@ -24,10 +26,11 @@ internal static class ArchiveVerify
             Examples = ["graft archive verify /backups/graft", "graft archive verify /backups/graft --max-age 1h"],
             Remarks =
             [
-                "No node is contacted or changed. The database is restored into the temporary",
-                "directory (TMPDIR), which needs free space for about four times the database",
-                "size. The copy is read in full, compared with the last digest that the nodes",
-                "wrote to the log, and then deleted. The exit code is 0 only if all checks pass.",
+                "The command doesn't contact or change any node. The command restores a copy of",
+                "the database into the temporary directory (TMPDIR), which needs free space of",
+                "about four times the database size. The command then reads the whole copy,",
+                "compares its checksum with the last one recorded in the archived log, and",
+                "deletes the copy. The exit code is 0 only if all checks pass.",
             ],
         };
         input.AddTo(verb);

@@ -31,10 +31,10 @@ internal static class BackupVerb
             Remarks =
             [
                 "The backup is an ordinary SQLite database with a consistent copy of all data.",
-                "Writes continue during the backup. The file appears under its final name only",
-                "after it has been fully downloaded and verified.",
-                "If the cluster replicates an application's own state machine, the backup",
-                "contains a snapshot of each group instead.",
+                "The cluster keeps accepting writes during the backup. The backup file appears",
+                "under its final name only after it has been fully downloaded and verified. If",
+                "the cluster replicates a custom state machine instead of SQLite, the backup",
+                "contains a snapshot of each Raft group.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

@@ -54,8 +54,9 @@ internal static class BenchVerb
             ],
             Remarks =
             [
-                $"The command writes rows to the table {BenchLoad.Table}, counts them at the end, and",
-                "drops the table. The exit code is 8 if an acknowledged row is missing.",
+                $"The command writes rows to the table {BenchLoad.Table}, counts the rows at the end,",
+                "and drops the table. The exit code is 8 if the table lacks a row whose write the",
+                "cluster acknowledged.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

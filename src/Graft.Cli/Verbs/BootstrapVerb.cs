@@ -24,11 +24,11 @@ internal static class BootstrapVerb
                 ],
                 Remarks =
                 [
-                    "Run this command once, after starting the nodes. The first node in -c creates",
-                    "the cluster once all nodes in -c have reported that they have no data, and the",
-                    "other nodes then join. If the cluster already exists, nothing changes and the",
-                    "exit code is 0. An unreachable node might already belong to a cluster, so the",
-                    "command waits for that node until --timeout expires.",
+                    "Run graft bootstrap once, after starting the nodes. When all nodes listed in -c",
+                    "have reported that they have no data, the first node in the list creates the",
+                    "cluster. The other nodes then join that cluster. If the cluster already exists,",
+                    "nothing changes and the exit code is 0. An unreachable node might already belong",
+                    "to a cluster, so the command waits for that node until --timeout expires.",
                 ],
             },
             RunAsync

@@ -10,7 +10,7 @@ internal static class ChangesVerb
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(5);
 
     internal static Option<string[]> TableOption() =>
-        new("--table") { Description = "Only this table's changes; can be repeated", HelpName = "name" };
+        new("--table") { Description = "Include only this table's changes; may be repeated", HelpName = "name" };
 
     /// <summary>Parses the value of <c>--from</c>. Returns null for <c>now</c> or no value.</summary>
     internal static long? ReadPosition(string? text) =>
@@ -23,22 +23,28 @@ internal static class ChangesVerb
         Option<string[]> table = TableOption();
         var from = new Option<string?>("--from")
         {
-            Description = "Start after this position, or 0 for the oldest retained change (default now)",
+            Description = "Start after this position (default now). Specify 0 to start at the oldest retained change",
             HelpName = "position",
         };
-        var rows = new Option<bool>("--rows") { Description = "Without --from, start with a copy of the rows" };
+        var rows = new Option<bool>("--rows")
+        {
+            Description = "Print all existing rows before streaming changes, unless you resume with --from",
+        };
         var verb = new GraftVerb("changes", "Stream inserted, updated and deleted rows", VerbGroup.Machine)
         {
             Options = { table, from, rows },
             Examples = ["graft changes --table orders", "graft changes --rows --json", "graft changes --from 0"],
             Remarks =
             [
-                "First run graft configuration set changes=on. Each transaction ends with a",
-                "commit line that contains a position. Pass that position to --from to resume the",
-                "stream on any node. If a node fails, the command continues on another node",
-                "without gaps or duplicates. With --rows, the command prints a new copy of the",
-                "rows after each reset, such as a restore. The command runs until Ctrl+C, or",
-                "until --timeout if specified. See graft help row-changes.",
+                "To enable the stream of row changes, first run graft configuration set",
+                "changes=on. In the output, each transaction ends with a commit line that",
+                "contains the transaction's position in the stream. To resume the stream later",
+                "from any node, pass the last position that you received to --from. If the",
+                "connected node fails, graft changes switches to another node without skipping or",
+                "repeating any change. With --rows, graft changes prints all rows again whenever",
+                "they are replaced in bulk, for example by a restore. The command runs until you",
+                "press Ctrl+C, or until --timeout expires if you set that flag. See graft help",
+                "row-changes.",
             ],
         };
         return verbs.Calling(verb, (run, connection, cancellation) =>

@@ -24,8 +24,8 @@ internal static class CommandVerb
             ],
             Remarks =
             [
-                "Multiple statements run as one transaction. Each command is applied exactly",
-                "once, even if the request is retried.",
+                "Multiple statements run as one transaction. The transaction is applied exactly",
+                "once, even if graft has to resend the request.",
             ],
         };
         verb.Aliases.Add("exec");

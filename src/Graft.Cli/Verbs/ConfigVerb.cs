@@ -15,9 +15,10 @@ internal static class ConfigVerb
         {
             Remarks =
             [
-                "Flags take precedence over environment variables, then configuration files, then",
-                "defaults. A context is a named set of cluster addresses and credentials. Select",
-                "one with --context NAME, or with use-context for all commands. For cluster-wide",
+                "A flag overrides an environment variable, which overrides a configuration file,",
+                "which overrides the default. A context is a named set of cluster addresses and",
+                "credentials. To select a context for one command, pass --context NAME. To select",
+                "a context for all later commands, run graft config use-context. For cluster-wide",
                 "settings, see graft configuration.",
             ],
         };
@@ -259,9 +260,10 @@ internal static class ConfigVerb
                 Examples = ["graft config set-context production -c 10.0.0.1:8080 --ca ca.pem --user ada"],
                 Remarks =
                 [
-                    "Saves the cluster, TLS and authentication flags that you pass. The context's",
-                    "other values are unchanged. Passwords and tokens aren't saved, only the paths of",
-                    "the files that contain them.",
+                    "The command saves the cluster address, TLS and authentication flags that you",
+                    "pass. If the context already exists, its other values are unchanged. A context",
+                    "stores the paths of password and token files, but never the passwords or tokens",
+                    "themselves.",
                 ],
             },
             async (run, _) =>

@@ -15,10 +15,10 @@ internal static class ConfigurationVerb
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =
                 [
-                    "Five settings are cluster-wide: the membership (see graft member), the time",
-                    "zone, drop-table-cascade, replication and changes. All other settings are",
-                    "specific to each node, and are read at startup. To list them, run",
-                    "graft config explain --node.",
+                    "The membership (see graft member) and four settings apply to the whole cluster.",
+                    "Those settings are named time-zone, drop-table-cascade, replication and changes.",
+                    "All other settings are specific to each node, and are read at startup. To list a",
+                    "node's settings, run graft config explain --node.",
                 ],
             },
             ShowAsync
@@ -49,7 +49,7 @@ internal static class ConfigurationVerb
             Description = "For replication: print the plan and change nothing",
         };
         var yes = new Option<bool>("--yes", "-y") { Description = "For replication: skip the confirmation prompt" };
-        var verb = new GraftVerb("set", "Change a cluster setting, or explain where to change a node's setting")
+        var verb = new GraftVerb("set", "Change a cluster-wide setting, or show how to change a per-node setting")
         {
             Arguments = { setting },
             Options = { dryRun, yes },
@@ -63,18 +63,22 @@ internal static class ConfigurationVerb
             ],
             Remarks =
             [
-                "The time zone defines 'localtime' in SQL on every node. Changing the zone does",
-                "not change stored values. When the rules of your zone change, update the time",
-                "zone data (tzdata) on this machine, and set the zone again.",
+                "The time-zone setting determines the time zone that SQL's 'localtime' modifier",
+                "uses on every node. Changing the time zone does not change stored values. If the",
+                "rules of your time zone change, such as the daylight saving dates, update the",
+                "tzdata package on the machine where you run this command. Then set time-zone",
+                "again.",
                 "With drop-table-cascade=on, DROP TABLE runs foreign key actions such as ON",
                 "DELETE CASCADE. The default is off, so that a migration can rebuild a table",
                 "without losing the rows that reference it.",
-                "With replication=effects, only the leader executes SQL. The switch pauses",
-                "writes and can't be undone. See graft help replication-modes.",
+                "With replication=effects, only the leader executes SQL writes, and the other",
+                "nodes receive the resulting changes. Switching to effects replication pauses",
+                "writes temporarily, and you can't switch back. See graft help replication-modes.",
                 "With changes=on, the cluster retains row changes for 24 hours, up to 1 GiB.",
-                "changes=off discards them. See graft help row-changes.",
-                "Each node reads all other settings at startup, so you can correct them even if",
-                "the cluster has no quorum. Change and restart one node at a time.",
+                "Setting changes=off discards the retained changes. See graft help row-changes.",
+                "All other settings are specific to each node and are read at startup, so you can",
+                "correct them even if the cluster has no quorum. To change such a setting,",
+                "reconfigure and restart one node at a time.",
             ],
         };
         return verbs.Calling(verb, (run, connection, cancellation) =>

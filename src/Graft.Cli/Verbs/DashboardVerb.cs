@@ -29,7 +29,8 @@ internal static class DashboardVerb
                 Remarks =
                 [
                     "Every node serves the same console. If the cluster requires authentication, the",
-                    "URL contains a one-time login link for your user, valid for five minutes.",
+                    "URL logs you in as your user. Such a URL works only once, and expires after five",
+                    "minutes.",
                     "graft console is an alias of this command.",
                 ],
             },

@@ -30,7 +30,8 @@ internal static class DemoVerb
         var port = new Option<int?>("--port")
         {
             Description =
-                "Port of the first node; the other nodes use the following ports. 0 picks free ports (default 8080)",
+                "Port of the first node (default 8080). The other nodes use the next higher ports. Specify 0 to use "
+                + "any free ports",
             HelpName = "port",
         };
         var verb = new GraftVerb("demo", "Try a local cluster of 3 nodes with sample data", VerbGroup.Start)

@@ -9,17 +9,21 @@ internal static class DoctorVerb
     {
         var data = new Option<string[]>("--data")
         {
-            Description = "Also check this data directory. Without -c, skip the cluster checks; may be repeated",
+            Description =
+                "Check this data directory; may be repeated. With --data, the cluster is checked only if you also "
+                + "pass -c",
             HelpName = "dir",
         };
         var age = new Option<string?>("--backup-age")
         {
-            Description = "Warn if the last backup is older than this (default 2d); off if you don't use graft backup",
+            Description =
+                "Warn if the last backup is older than this (default 2d). Specify off if you don't use graft backup",
             HelpName = "time",
         };
         var keyTime = new Option<string?>(ForeignKeyChecks.Option)
         {
-            Description = "Time limit for the search for orphaned rows (default 10s); off skips the foreign key check",
+            Description =
+                "Time limit for finding rows that violate a foreign key (default 10s). Specify off to skip this check",
             HelpName = "time",
         };
         var strict = new Option<bool>("--strict") { Description = "Also exit with code 8 on warnings" };

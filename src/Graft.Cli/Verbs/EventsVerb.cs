@@ -15,8 +15,9 @@ internal static class EventsVerb
                 Examples = ["graft events", "graft events --json | jq .event"],
                 Remarks =
                 [
-                    "Events come from the node given by -c. If that node stops, the command switches",
-                    "to another node. The command runs until Ctrl+C, or until --timeout if specified.",
+                    "Events come from the node given by -c. If that node stops, graft events switches",
+                    "to another node. The command runs until you press Ctrl+C, or until --timeout",
+                    "expires if you set that flag.",
                 ],
             },
             async (run, connection, cancellation) =>

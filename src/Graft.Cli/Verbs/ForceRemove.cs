@@ -29,7 +29,8 @@ internal static class ForceRemove
         };
         var loss = new Option<bool>("--accept-loss")
         {
-            Description = "Continue even if acknowledged writes are known to be missing from the chosen survivor",
+            Description =
+                "Continue even if the survivor with the most recent data is known to lack some acknowledged writes",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
@@ -45,9 +46,10 @@ internal static class ForceRemove
             Remarks =
             [
                 "Use this command only if a majority of the voters have permanently lost their",
-                "disks. Of the nodes that you specify with --data, the most up-to-date one",
-                "becomes the only voter, and the others follow that node. Delete the data of all",
-                "other nodes, and join them to the cluster again.",
+                "disks. Pass the data directory of each surviving node to --data. The survivor",
+                "with the most recent data becomes the only voter, and the other survivors",
+                "replicate from it. To reuse a node that you didn't pass to --data, delete its",
+                "data and join it to the cluster again.",
                 "For step-by-step instructions, run graft help recovery.",
             ],
         };

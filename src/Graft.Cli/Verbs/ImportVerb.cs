@@ -78,7 +78,7 @@ internal static class ImportVerb
     };
     private static readonly Option<bool> ShortRows = new("--short-rows")
     {
-        Description = "Accept a short row even if it looks like a footer or is cut off",
+        Description = "Import a row that has too few cells, even if the row looks like a footer or appears truncated",
     };
     private static readonly Option<string?> Skip = new("--skip")
     {
@@ -115,15 +115,15 @@ internal static class ImportVerb
             Examples = ["graft import users.csv --dry-run", "graft import events.jsonl log", "graft import dump.sql"],
             Remarks =
             [
-                "The command detects and prints the encoding, the separator, and the column names",
-                "and types. Use flags to override the detected settings. Values such as 99.90,",
-                "1.5e3, 1,234.50 and 1.234,50 are stored as numbers. In a numeric column, markers",
-                "such as N/A are stored as NULL. Codes (007) and versions (1.9, 1.10) are stored",
-                "as text. The command prints a note that explains each of these decisions. If a",
-                "file can't be imported without altering its data, the command rejects the file",
-                "before it sends any rows.",
-                "Rows are committed in batches of half a megabyte. If the import stops early, it",
-                "prints a command that resumes the import.",
+                "The command detects and prints the file's encoding, field separator, column",
+                "names and column types. Use flags to override the detected settings. Values such",
+                "as 99.90, 1.5e3, 1,234.50 and 1.234,50 are stored as numbers. In a numeric",
+                "column, markers such as N/A are stored as NULL. Codes such as 007 and version",
+                "numbers such as 1.9 and 1.10 are stored as text. The command prints a note that",
+                "explains each such choice of type. If a file can't be imported without altering",
+                "its data, the command rejects the file before it sends any rows.",
+                "Rows are committed in batches of half a megabyte. If the import stops early,",
+                "graft import prints a command that you can run to resume it.",
             ],
         };
         return verbs.Calling(verb, RunAsync);

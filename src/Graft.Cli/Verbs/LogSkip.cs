@@ -26,11 +26,12 @@ internal static class LogSkip
             Examples = ["graft log skip 4217 --dry-run", "graft log skip 4217"],
             Remarks =
             [
-                "You can skip only the entry at which the leader has halted, either because the",
-                "entry repeatedly crashes the node or because the state machine throws. All nodes",
-                "continue without the write, and the client is notified that it was not applied.",
-                "Under effects replication, later writes that were executed on top of the skipped",
-                "write are also discarded.",
+                "You can skip only the log entry at which the leader has halted. A leader halts",
+                "at an entry that repeatedly crashes the node or makes the state machine throw an",
+                "exception. All nodes continue without the skipped write, and the client that",
+                "sent the write is notified that the write was not applied. Under effects",
+                "replication, the nodes also discard later writes that the leader executed on a",
+                "state that included the skipped write.",
                 "For step-by-step instructions, run graft help crash-loop.",
             ],
         };

@@ -17,10 +17,11 @@ internal static class LogVerb
         {
             Remarks =
             [
-                "Most of these commands read a local data directory and change nothing. Stop the",
-                "node first, because the end of the log can appear corrupt while the node is",
-                "writing. Without a directory, the commands query the running node given by -c.",
-                "graft log verify always requires a directory.",
+                "Most graft log subcommands can read a node's data directory on this machine,",
+                "without changing it. Stop the node before you read its data directory, because",
+                "the end of the log can appear corrupt while the node is writing. If you omit the",
+                "directory, these subcommands query the running node given by -c. graft log",
+                "verify always requires a directory.",
             ],
         };
         verb.Subcommands.Add(Inspect(verbs));
@@ -184,8 +185,10 @@ internal static class LogVerb
             Examples = ["graft log tail", "graft log tail graft-data/127.0.0.1-8080"],
             Remarks =
             [
-                "Without a directory, shows committed entries from the node given by -c. With a",
-                "directory, also shows uncommitted entries. The node may be running.",
+                "If you omit the directory, graft log tail shows the committed entries of the",
+                "node given by -c. If you pass a data directory, the command shows both committed",
+                "and uncommitted entries. You don't need to stop the node that uses the",
+                "directory.",
             ],
         };
         return verbs.With(verb, async (run, interrupted) =>

@@ -27,8 +27,8 @@ internal static class MemberAdd
             Examples = ["graft member add n3@127.0.0.1:8082 --dry-run"],
             Remarks =
             [
-                "The node catches up before becoming a voter. To add a new node instead, run",
-                "graft start ADDRESS -c PEER --name NAME.",
+                "The node catches up with the leader's log before becoming a voter. To add a new",
+                "node instead, run graft start ADDRESS -c PEER --name NAME.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

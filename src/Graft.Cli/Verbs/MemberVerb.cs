@@ -37,7 +37,7 @@ internal static class MemberVerb
             MemberChange.Build(
                 verbs,
                 "remove",
-                "Remove a member from the cluster and shut it down",
+                "Remove a member from the cluster and shut the member down",
                 (member, typed) =>
                     (
                         $"remove {NodeNames.Name(member)}",

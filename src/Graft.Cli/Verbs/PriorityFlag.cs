@@ -10,8 +10,8 @@ internal static class PriorityFlag
     internal static readonly Option<string?> Option = new("--leader-priority")
     {
         Description =
-            "Prefer this node as the leader, from 0 to 1000. A healthy node takes over from a leader with a lower "
-            + "priority (default 0)",
+            "This node's priority for leadership, from 0 to 1000. A healthy node takes over from a leader with a "
+            + "lower priority (default 0)",
         HelpName = "number",
     };
 

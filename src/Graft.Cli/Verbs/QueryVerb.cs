@@ -23,12 +23,15 @@ internal static class QueryVerb
         );
         var age = new Option<string?>("--max-staleness")
         {
-            Description = "Maximum age of the data, such as 5s. Allows any node to serve the query",
+            Description =
+                "Accept data that is out of date by at most this time, such as 5s. Any node whose data is recent "
+                + "enough can then serve the query",
             HelpName = "time",
         };
         var index = new Option<string?>("--at-least")
         {
-            Description = "Require the data to include the write at this log index, such as your last write",
+            Description =
+                "Read only from a node that has applied the log up to this index, such as the index of your last write",
             HelpName = "index",
         };
         var limit = new Option<int?>("--limit")

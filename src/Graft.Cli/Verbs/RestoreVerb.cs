@@ -19,10 +19,13 @@ internal static class RestoreVerb
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
         var copy = new Option<string?>("--safety-copy")
         {
-            Description = "Where to save the old data (default before-INDEX.db)",
+            Description = "Where to save a copy of the data that the restore replaces (default before-INDEX.db)",
             HelpName = "path",
         };
-        var noCopy = new Option<bool>("--no-safety-copy") { Description = "Don't save the old data" };
+        var noCopy = new Option<bool>("--no-safety-copy")
+        {
+            Description = "Don't save a copy of the data that the restore replaces",
+        };
         var verb = new GraftVerb("restore", "Replace all data with a backup", VerbGroup.Safety)
         {
             Arguments = { path },
@@ -35,16 +38,17 @@ internal static class RestoreVerb
             ],
             Remarks =
             [
-                "The restore is atomic: either all nodes replace their data or none does. Users,",
-                "tokens and members are kept. Stop all applications that write first, because",
-                "writes made before the restore completes are lost.",
-                "For an archive, the default is the latest restore point. Use --before or --at to",
-                "choose another. If that point can't be restored exactly, the command fails",
-                "unless you add --allow-older.",
-                "To restore a backup of an application's own state machine, pass an empty data",
-                "directory as --to. Then start the first node of a new cluster with it.",
-                "Under graft run, a restore stops the application. The restore can also replace",
-                "the application's files with the contents of a directory.",
+                "The restore is atomic: either all nodes replace their data or none does. The",
+                "cluster keeps its current users, tokens and members. Before you restore, stop",
+                "all applications that write to the cluster, because any write made before the",
+                "restore completes is lost.",
+                "When you restore from an archive, graft restore uses the latest restore point by",
+                "default. To choose an earlier point, use --before or --at. If the requested",
+                "point can't be restored exactly, the command fails unless you add --allow-older.",
+                "To restore a backup of a custom state machine, pass an empty data directory to",
+                "--to. Then start the first node of a new cluster with that data directory.",
+                "Under graft run, the application is stopped during the restore. To replace the",
+                "application's files, pass a directory to graft restore.",
                 "For details, run graft help run-backups.",
             ],
         };

@@ -59,28 +59,31 @@ internal static class RunVerb
 
     private static readonly Option<string[]> ListenProxy = new("--listen-proxy")
     {
-        Description = "Like --listen, but for any TCP protocol. Passes the client address with the PROXY protocol",
+        Description =
+            "Like --listen, but for any TCP protocol. Graft sends the client's address to the application by using "
+            + "the PROXY protocol",
         HelpName = "[host]:port=port",
     };
 
     private static readonly Option<string[]> ListenBytes = new("--listen-bytes")
     {
         Description =
-            "Like --listen-proxy, but without the client address. All clients appear local to the application",
+            "Like --listen-proxy, but Graft doesn't send the client's address. The application sees every connection "
+            + "as coming from its own machine",
         HelpName = "[host]:port=port",
     };
 
     private static readonly Option<string?> Health = new("--health")
     {
         Description =
-            "Request this path from the application every 2 seconds. After 5 failures in a row, another machine "
-            + "takes over",
+            "Check the application's health with an HTTP request for this path every 2 seconds. After 5 failed checks "
+            + "in a row, the application moves to another machine",
         HelpName = "path",
     };
 
     private static readonly Option<string?> HealthGrace = new("--health-grace")
     {
-        Description = "How long a starting application may take to pass --health (default 5m)",
+        Description = "How long the application may take after startup to pass its first --health check (default 5m)",
         HelpName = "time",
     };
 
@@ -109,13 +112,15 @@ internal static class RunVerb
             ],
             Remarks =
             [
-                "Run the same command on each machine. The application runs on one machine at a",
-                "time, and each commit is on two disks before SQLite reports success. If that",
-                "machine fails, another one starts the application with all committed data.",
-                "A commit also waits for the files that were written before it in a --files",
-                "directory. Use graft exec for any other command that opens a database.",
-                "--election-timeout defaults to 3s, so that a short stall doesn't restart the",
-                "application.",
+                "Run the same graft run command on each machine. The application runs on one",
+                "machine at a time. If the machine that runs the application fails, another",
+                "machine starts the application with all committed data. SQLite reports a",
+                "successful commit only after a majority of the machines have stored the commit.",
+                "Files that the application wrote to a --files directory before a commit are",
+                "replicated before that commit completes.",
+                "To open a replicated database from any other program, run that program with",
+                "graft exec. For graft run, --election-timeout defaults to 3s, so that a brief",
+                "stall of a machine doesn't cause a failover.",
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };

@@ -69,7 +69,7 @@ internal static class SnapshotFiles
             Arity = ArgumentArity.ZeroOrOne,
         };
         return verbs.With(
-            new GraftVerb("show", "Show a snapshot's cluster, last entry and members")
+            new GraftVerb("show", "Show the cluster ID, last log entry and members recorded in a snapshot")
             {
                 Arguments = { directory, index },
                 Examples = ["graft snapshot show graft-data/127.0.0.1-8080"],

@@ -47,7 +47,7 @@ internal static class StartVerb
     };
     private static readonly Option<bool> ForceNew = new("--force-new")
     {
-        Description = "Create a new cluster even if this address belongs to an existing cluster",
+        Description = "Create a new cluster even if an existing cluster has a member at this node's address",
     };
     private static readonly Option<bool> Learner = new("--learner")
     {
@@ -112,14 +112,14 @@ internal static class StartVerb
     private static readonly Option<string?> Replication = Globals.Choice(
         "--replication",
         null,
-        $"What a new cluster replicates (default {SettingCatalog.Replication.Default})",
+        $"Replication mode of a new cluster (default {SettingCatalog.Replication.Default})",
         "statements",
         "effects"
     );
 
     private static readonly Option<bool> RequireCert = new("--require-cert")
     {
-        Description = "Require clients to present a certificate signed by --ca",
+        Description = "Require clients to present a certificate signed by a certificate authority in the --ca file",
     };
     private static readonly Option<bool> AllowPlain = new("--allow-plain")
     {
@@ -234,12 +234,14 @@ internal static class StartVerb
             ],
             Remarks =
             [
-                "To create a cluster, start the first node with its own address as -c. To join,",
-                "start each other node with the address of a running node as -c. Use the same",
-                "command to restart a node. A node runs until Ctrl+C or SIGTERM, and remains a",
-                "member afterward. To remove a node from the cluster, use graft stop.",
-                "In a service, use --no-bootstrap, so that a node that loses its disk can't",
-                "create a second cluster. Create the cluster once with graft bootstrap instead.",
+                "To create a cluster, start the first node and pass its own address to -c. To add",
+                "a node, start it and pass the address of a running node to -c. To restart a",
+                "node, repeat the command that you first started it with. A node runs until it",
+                "receives Ctrl+C or SIGTERM, and remains a member of the cluster while stopped.",
+                "To remove a node from the cluster, use graft stop.",
+                "If a service manager such as systemd starts the nodes, add --no-bootstrap, and",
+                "create the cluster once with graft bootstrap. The --no-bootstrap flag prevents a",
+                "node that has lost its disk from creating a second cluster.",
             ],
         };
         return verbs.With(verb, RunAsync);

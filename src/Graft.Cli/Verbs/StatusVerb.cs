@@ -18,8 +18,9 @@ internal static class StatusVerb
         var check = new Option<bool>("--check")
         {
             Description =
-                "Print a one-line summary. The exit code is 8 if a voter is down, a member is not applying writes, "
-                + "the archive is failing or not verified yet, or the application of graft run isn't healthy",
+                "Print a one-line summary, and exit with code 8 if there is a problem. The problems are: a voter is "
+                + "down, a member isn't applying writes, the archive is failing or not yet verified, or the "
+                + "application under graft run is unhealthy",
         };
         var watch = new Option<bool>("--watch", "-w")
         {

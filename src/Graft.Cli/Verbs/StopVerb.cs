@@ -25,9 +25,10 @@ internal static class StopVerb
             Examples = ["graft stop 127.0.0.1:8082 -c 127.0.0.1:8080"],
             Remarks =
             [
-                "The node leaves the cluster and exits. Its data remains on disk. A leader",
-                "transfers leadership first. Don't use this command to restart a node. Instead,",
-                "stop the process with Ctrl+C or SIGTERM, so that the node remains a member.",
+                "The node leaves the cluster and exits. The node's data remains on disk. If the",
+                "node is the leader, it transfers leadership before it leaves. Don't use graft",
+                "stop to restart a node. For a restart, stop the node's process with Ctrl+C or",
+                "SIGTERM, so that the node remains a member.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

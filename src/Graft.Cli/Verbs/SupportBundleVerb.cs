@@ -35,8 +35,9 @@ internal static class SupportBundleVerb
             Examples = ["graft support-bundle", "graft support-bundle --data graft-data/127.0.0.1-8080"],
             Remarks =
             [
-                "The bundle contains no data and no SQL. Passwords, tokens and keys are redacted,",
-                "but host, member and file names are not. Review the bundle before sharing it.",
+                "The bundle contains no database contents and no SQL statements. Passwords,",
+                "tokens and keys are redacted, but the names of hosts, members and files are not.",
+                "Review the bundle before sharing it.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

@@ -16,9 +16,10 @@ internal static class UserVerb
         {
             Remarks =
             [
-                "The permissions are admin, read and write, and read:TABLE and write:TABLE for a",
-                "single table. A write statement that reads rows also requires read. Schema",
-                "changes require both read and write.",
+                "The permissions admin, read and write apply to the whole database. The",
+                "permissions read:TABLE and write:TABLE apply to a single table. A write",
+                "statement that also reads rows requires the read permission as well. Schema",
+                "changes require both the read and the write permission.",
                 "Nodes started with --secret-file require authentication. You can always",
                 "authenticate with the cluster secret, for example to create the first user or to",
                 "reset the last administrator's password.",

@@ -17,17 +17,26 @@ internal static class WebhookVerb
         {
             Remarks =
             [
-                "The leader posts each transaction at least once and in order. Requests are",
-                "signed according to the Standard Webhooks specification. A node calls only the",
-                "hosts that its --webhook-host flag allows. See graft help row-changes.",
+                "The leader sends each transaction's row changes to the receiver by HTTP POST, in",
+                "commit order and at least once. The leader signs each request according to the",
+                "Standard Webhooks specification. A node sends webhook requests only to the hosts",
+                "that its --webhook-host flag allows. See graft help row-changes.",
             ],
         };
         verb.Subcommands.Add(Add(verbs));
         verb.Subcommands.Add(List(verbs));
-        verb.Subcommands.Add(Change(verbs, "pause", "Stop sending until the webhook is resumed", "WebhookPaused"));
+        verb.Subcommands.Add(Change(verbs, "pause", "Pause the deliveries of a webhook", "WebhookPaused"));
         verb.Subcommands.Add(Resume(verbs));
         verb.Subcommands.Add(
-            Change(verbs, "rotate", "Print a new secret; the old one also signs for 24 hours", "WebhookRotated")
+            Change(
+                verbs,
+                "rotate",
+                "Replace a webhook's signing secret, and print the new secret",
+                "WebhookRotated",
+                "For the next 24 hours, each webhook request carries two signatures: one made",
+                "with the old secret and one made with the new secret. Configure the receiver",
+                "with the new secret within those 24 hours."
+            )
         );
         verb.Subcommands.Add(Change(verbs, "remove", "Remove a webhook", "WebhookRemoved"));
         return verb;
@@ -39,7 +48,8 @@ internal static class WebhookVerb
         new("--from")
         {
             Description =
-                $"Send the changes after this position, 0 for all retained ones, or now (default {otherwise})",
+                "Send the changes after this position. Specify 0 to send all retained changes, or specify now to "
+                + $"send only future changes (default {otherwise})",
             HelpName = "position",
         };
 
@@ -51,7 +61,7 @@ internal static class WebhookVerb
             FromOption("now")
         );
         var url = new Argument<string>("url") { Description = "The receiver's http or https URL" };
-        var verb = new GraftVerb("add", "Add a webhook, and print its secret, which can't be shown again")
+        var verb = new GraftVerb("add", "Add a webhook, and print its signing secret, which can't be shown again")
         {
             Arguments = { name, url },
             Options = { table, from },
@@ -109,12 +119,16 @@ internal static class WebhookVerb
     private static GraftVerb Resume(VerbBuilder verbs)
     {
         (Argument<string> name, Option<string?> from) = (NameArgument(), FromOption("the webhook's position"));
-        var verb = new GraftVerb("resume", "Resume a webhook, retry it now, or move its position")
+        var verb = new GraftVerb("resume", "Resume a paused webhook, retry a failed delivery, or change its position")
         {
             Arguments = { name },
             Options = { from },
             Examples = ["graft webhook resume billing", "graft webhook resume billing --from now"],
-            Remarks = ["To skip a transaction that the receiver rejects, pass its position as --from."],
+            Remarks =
+            [
+                "To skip a transaction that the receiver rejects, pass the position of that",
+                "transaction to --from.",
+            ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
@@ -132,13 +146,20 @@ internal static class WebhookVerb
         });
     }
 
-    private static GraftVerb Change(VerbBuilder verbs, string action, string description, string kind)
+    private static GraftVerb Change(
+        VerbBuilder verbs,
+        string action,
+        string description,
+        string kind,
+        params string[] remarks
+    )
     {
         Argument<string> name = NameArgument();
         var verb = new GraftVerb(action, description)
         {
             Arguments = { name },
             Examples = [$"graft webhook {action} billing"],
+            Remarks = remarks,
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
