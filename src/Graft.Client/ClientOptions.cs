@@ -35,13 +35,14 @@ public sealed record ClientOptions
     /// <summary>
     /// Gets the outage timeout: how long a call keeps retrying when no node is reachable, or too few voters are
     /// reachable to elect a leader. The call then fails with a message that names the cause. By default a call retries
-    /// until the call's own timeout expires, in order to outlast a restart. Must not be negative.
+    /// until the call's own timeout expires, which gives the nodes time to restart. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Gets how long the cluster keeps this client's session after the client's last write or keep-alive. An unknown
-    /// outcome can be resolved until then. Must be at least one second.
+    /// Gets how long the cluster keeps this client's session after the client's last write or keep-alive. While the
+    /// session exists, the client can find out whether a write with an unknown outcome took effect. Must be at least
+    /// one second.
     /// </summary>
     /// <remarks>The cluster keeps up to 16,384 sessions at a time.</remarks>
     public TimeSpan SessionLifetime { get; init; } = TimeSpan.FromMinutes(10);
@@ -59,10 +60,11 @@ public sealed record ClientOptions
     public TimeSpan BackOffMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Gets whether a canceled write is resolved before the call completes. The write then either has no effect and
-    /// never will (<see cref="OperationCanceledException"/>), or has taken effect and the call returns its result.
-    /// Resolving takes up to <see cref="AttemptTimeout"/>; if no node responds, the outcome is unknown. If false, the
-    /// call completes immediately, and the write's outcome cannot be determined.
+    /// Gets whether a canceled write is resolved before the call completes. If true, a canceled call throws
+    /// <see cref="OperationCanceledException"/> only when the write has not taken effect and never will. If the write
+    /// has taken effect, the call returns the write's result. Resolving takes up to <see cref="AttemptTimeout"/>; if no
+    /// node responds, the outcome is unknown. If false, the call completes immediately, and the write's outcome cannot
+    /// be determined.
     /// </summary>
     public bool SettlesCancelledWrites { get; init; }
 

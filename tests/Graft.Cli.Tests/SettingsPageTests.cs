@@ -43,8 +43,9 @@ public sealed class SettingsPageTests
                 "| `graft.yml` in the current directory | Nodes that you start in that directory |",
                 "| `/etc/graft/graft.yml` | Commands and nodes, unless another file contains the setting |",
                 "",
-                "Paths in a file are relative to the current directory. `graft init DIR` writes absolute paths, so",
-                "that its file works from any directory. An unknown setting is an error.",
+                "Relative paths in a configuration file are resolved against the current directory. `graft init DIR`",
+                "writes absolute paths, so that the generated file works from any directory. An unknown setting in a",
+                "configuration file is an error.",
                 "",
                 "Each entry below starts with the configuration key, the flag and the environment variable. Tokens",
                 "and passwords have no configuration key, because a configuration file must not contain secrets.",
@@ -91,7 +92,7 @@ public sealed class SettingsPageTests
                 "context for all commands, and `--context NAME` or `GRAFT_CONTEXT` selects one for a single command.",
                 "",
                 "If you specify a different cluster with `-c` or `GRAFT_CLUSTER`, the context's credentials aren't",
-                "used unless you also pass `--context`. This prevents sending credentials to the wrong cluster.",
+                "used unless you also pass `--context`. This rule prevents sending credentials to the wrong cluster.",
                 "",
             ]
         );

@@ -284,8 +284,8 @@ internal static class SettingCatalog
         "time-zone",
         "GRAFT_TIME_ZONE",
         "--time-zone",
-        "Time zone for local time in SQL in a new cluster, such as Europe/Berlin. "
-            + "Change it later with 'graft configuration set'"
+        "Time zone that a new cluster uses for local time in SQL, such as Europe/Berlin. To change the time zone "
+            + "later, run 'graft configuration set'"
     )
     {
         Use = SettingUse.Nodes,
@@ -296,7 +296,8 @@ internal static class SettingCatalog
         "replication",
         "GRAFT_REPLICATION",
         "--replication",
-        "What a new cluster replicates: statements or effects. Switch an existing one with 'graft configuration set'"
+        "Replication mode of a new cluster: statements or effects. To switch an existing cluster to effects, run "
+            + "'graft configuration set'"
     )
     {
         Use = SettingUse.Nodes,
@@ -322,7 +323,7 @@ internal static class SettingCatalog
         "leader-priority",
         "GRAFT_LEADER_PRIORITY",
         "--leader-priority",
-        "The node's preference for leadership, from 0 to 1000. A healthy node takes over from a leader with a lower "
+        "The node's priority for leadership, from 0 to 1000. A healthy node takes over from a leader with a lower "
             + "priority"
     )
     {
@@ -376,7 +377,8 @@ internal static class SettingCatalog
         "trust-proxy",
         "GRAFT_TRUST_PROXY",
         "--trust-proxy",
-        "Comma-separated proxies in front of the 'graft run' application whose X-Forwarded-* headers are trusted"
+        "Comma-separated addresses or networks of reverse proxies. 'graft run' trusts the X-Forwarded-* headers "
+            + "in requests from these proxies"
     )
     {
         Use = SettingUse.Nodes,
@@ -398,7 +400,7 @@ internal static class SettingCatalog
         "allow-plain",
         "GRAFT_ALLOW_PLAIN",
         "--allow-plain",
-        "Also accept connections without TLS, for enabling TLS in a running cluster"
+        "Also accept connections without TLS. Use this setting while you enable TLS in a running cluster"
     )
     {
         Use = SettingUse.Nodes,

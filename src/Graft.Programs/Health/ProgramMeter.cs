@@ -45,7 +45,7 @@ internal sealed class ProgramMeter : IDisposable
         _meter.CreateObservableGauge(
             "graft.program.files.set_aside",
             () => read().ProgramUnreplicatedFiles ?? 0,
-            description: "Files on this machine with data that the cluster may lack."
+            description: "Files set aside on this machine because their data may not have been replicated."
         );
     }
 

@@ -17,7 +17,7 @@ internal sealed class DatabaseMeter : IDisposable
         _meter.CreateObservableGauge(
             "graft.database.damaged",
             () => machine.StructuralDamage is null ? 0 : 1,
-            description: "1 if this node has found structural damage that is in the database on all nodes, else 0."
+            description: "1 if this node has found database corruption that affects every node's copy, else 0."
         );
     }
 

@@ -76,8 +76,9 @@ public sealed class ServerOptions
 
     /// <summary>
     /// Whether a node with an empty data directory waits indefinitely for a cluster to join. The node polls the
-    /// addresses in <see cref="Join"/>, which may be empty. It bootstraps a cluster only if <c>graft bootstrap</c> or
-    /// <see cref="Found"/> requests that, and every node in <see cref="Join"/> has reported that it has no data.
+    /// addresses in <see cref="Join"/>, which may be empty. The node bootstraps a cluster only if you run
+    /// <c>graft bootstrap</c> or set <see cref="Found"/>, and only after every node in <see cref="Join"/> has reported
+    /// that it has no data.
     /// </summary>
     public bool WaitsForCluster { get; set; }
 
@@ -107,8 +108,8 @@ public sealed class ServerOptions
 
     /// <summary>
     /// The path of a file with the cluster secret, which must be at least 32 random characters and the same on every
-    /// node. Setting it enables authentication: every client must log in, and nodes prove the secret to each other. If
-    /// null, authentication is off as long as no users exist.
+    /// node. Setting this option enables authentication: every client must log in, and nodes authenticate each other
+    /// with the secret. If null, authentication is off as long as no users exist.
     /// </summary>
     /// <remarks>
     /// The node reloads the file when it changes. To rotate the secret, list several secrets in the file, one per line
@@ -139,8 +140,8 @@ public sealed class ServerOptions
     public IList<string> AllowedOrigins { get; } = [];
 
     /// <summary>
-    /// The hosts that webhooks may call, each as <c>HOST</c> for any port or as <c>HOST:PORT</c>. Without an entry, the
-    /// node sends no webhooks.
+    /// The hosts that webhooks may call, each as <c>HOST</c> for any port or as <c>HOST:PORT</c>. If the list is empty,
+    /// the node sends no webhook requests.
     /// </summary>
     public IList<string> WebhookHosts { get; } = [];
 
@@ -148,9 +149,9 @@ public sealed class ServerOptions
     public ConsoleMode ConsoleMode { get; set; }
 
     /// <summary>
-    /// The maximum size of a request body, in bytes. Must be positive. If it isn't set, the default is capped at
-    /// <see cref="RequestsBytesMax"/>. The default leaves space for the largest write, 64 MiB, which is 86 MiB in
-    /// base64.
+    /// The maximum size of a request body, in bytes. Must be positive. If you don't set this option, the limit is the
+    /// smaller of the default and <see cref="RequestsBytesMax"/>. The default leaves space for the largest write, 64
+    /// MiB, which is 86 MiB in base64.
     /// </summary>
     public long RequestBytesMax
     {
@@ -165,10 +166,10 @@ public sealed class ServerOptions
     public long LoadBytesMax { get; set; } = 8L << 30;
 
     /// <summary>
-    /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. Further
-    /// requests are rejected as busy. Large responses have a separate budget of the same size. One user, or one address
-    /// without authentication, may use three quarters of each budget, and always enough for one body of the maximum
-    /// size.
+    /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. When this
+    /// memory budget is used up, the server rejects further requests as busy. Large responses have a separate budget of
+    /// the same size. Each user may use up to three quarters of each budget, or enough memory for one body of the
+    /// maximum size if that is more. Without authentication, this share applies to each client address.
     /// </summary>
     public long RequestsBytesMax { get; set; } = 256 << 20;
 
@@ -191,9 +192,10 @@ public sealed class ServerOptions
     }
 
     /// <summary>
-    /// The maximum number of HTTP client connections. Must be positive. A low limit on open files reduces it. At the
-    /// limit, a new connection evicts one that has never authenticated, or else an idle one. One address may use three
-    /// quarters of the limit. Connections from nodes don't count.
+    /// The maximum number of HTTP client connections. Must be positive. The server lowers the maximum if the process's
+    /// limit on open files is too low. At the maximum, the server accepts a new connection by closing a connection that
+    /// has never authenticated, or else an idle connection. One client address may use up to three quarters of the
+    /// maximum. Connections from other nodes don't count.
     /// </summary>
     public int HttpConnectionsMax { get; set; } = 4096;
 
@@ -238,7 +240,7 @@ public sealed class ServerOptions
 
     /// <summary>
     /// The path of a file with the archive's encryption key, a line of 64 hexadecimal digits. Must be the same on every
-    /// node. Further lines hold earlier keys. Null disables encryption.
+    /// node. Any additional lines in the file contain keys that were used earlier. Null disables encryption.
     /// </summary>
     public string? ArchiveKeyFile { get; set; }
 
@@ -255,8 +257,8 @@ public sealed class ServerOptions
     public string? SqliteLibrary { get; set; }
 
     /// <summary>
-    /// Whether a new cluster enforces foreign keys. If it isn't set, a node follows its cluster's setting. To change
-    /// the setting, start all members with the new value.
+    /// Whether a new cluster enforces foreign keys. If you don't set this option, the node uses its cluster's setting.
+    /// To change the setting, start all members with the new value.
     /// </summary>
     public bool ForeignKeys
     {
@@ -271,8 +273,8 @@ public sealed class ServerOptions
     public SqlTimeZone? TimeZone { get; set; }
 
     /// <summary>
-    /// The replication mode of a new cluster. An existing cluster keeps its mode. Use
-    /// <see cref="SqliteDatabase.SwitchToEffectsAsync"/> to switch one.
+    /// The replication mode of a new cluster. An existing cluster keeps its mode. To switch an existing cluster to
+    /// effects replication, call <see cref="SqliteDatabase.SwitchToEffectsAsync"/>.
     /// </summary>
     public ReplicationMode Replication
     {
@@ -290,8 +292,8 @@ public sealed class ServerOptions
     public Action<NodeOptions>? ConfigureNode { get; set; }
 
     /// <summary>
-    /// The storage for the node's log and snapshots, instead of <see cref="DataDirectory"/>, which is still required
-    /// for the database. Intended for a server whose data needn't be persistent.
+    /// The storage to use for the node's log and snapshots instead of <see cref="DataDirectory"/>. The server still
+    /// requires <see cref="DataDirectory"/> for the database. Intended for a server whose data needn't be persistent.
     /// </summary>
     public IDisk? Disk { get; set; }
 

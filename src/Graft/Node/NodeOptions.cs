@@ -43,8 +43,8 @@ public sealed class NodeOptions
     internal bool UsesDefaultName { get; set; }
 
     /// <summary>
-    /// Gets or sets the maximum number of client connections. Further clients are refused as busy and try another node.
-    /// Connections between nodes are not counted.
+    /// Gets or sets the maximum number of client connections. At the limit, the node rejects new clients as busy, and
+    /// those clients try another node. Connections between nodes are not counted.
     /// </summary>
     /// <remarks>
     /// The default of 1,024 is more than the number of processes in most applications, and limits the cost of a
@@ -58,7 +58,8 @@ public sealed class NodeOptions
     /// reachable from other machines. The file is read at startup.
     /// </summary>
     /// <remarks>
-    /// To rotate the secret, list several secrets in the file, one per line. The node itself uses the first secret.
+    /// To rotate the secret, list several secrets in the file, one per line. The node accepts any of the listed
+    /// secrets, and authenticates itself with the first.
     /// </remarks>
     public string? SecretFile { get; set; }
 
@@ -76,9 +77,9 @@ public sealed class NodeOptions
     public bool Found { get; set; }
 
     /// <summary>
-    /// Gets or sets whether to bootstrap the cluster immediately. Otherwise the node first listens for 5.5 s to detect
+    /// Gets or sets whether to bootstrap the cluster immediately. If false, the node first listens for 5.5 s to detect
     /// an existing cluster that has a member at the same address. A node on a loopback address or port 0 skips this
-    /// check. Set this option to replace a cluster deliberately.
+    /// check. Set this option only if you intend to replace an existing cluster.
     /// </summary>
     public bool ForceNew { get; set; }
 
@@ -98,8 +99,8 @@ public sealed class NodeOptions
     /// <summary>
     /// Gets the addresses of all nodes, including this one, so that every node can have the same configuration. If the
     /// data directory is empty, the node joins the cluster that a peer belongs to. If every peer reports that it has no
-    /// data, exactly one of them bootstraps a cluster. Until then the node waits, without a timeout. Cannot be combined
-    /// with <see cref="Found"/> or <see cref="Join"/>.
+    /// data, exactly one of the peers bootstraps a cluster. The node waits for a cluster without a timeout. Cannot be
+    /// combined with <see cref="Found"/> or <see cref="Join"/>.
     /// </summary>
     /// <remarks>To use one DNS name that resolves to all nodes, also set <see cref="BootstrapExpect"/>.</remarks>
     public IList<NodeAddress> Peers { get; private set; } = [];
@@ -107,7 +108,8 @@ public sealed class NodeOptions
     /// <summary>
     /// Gets or sets the number of nodes that the cluster starts with. If set, a name in <see cref="Peers"/> can resolve
     /// to the IP addresses of several nodes. No cluster is then bootstrapped until the specified number of nodes has
-    /// been found. If the value is zero, each peer is one node. Required if there is only one peer.
+    /// been found. If the value is zero, each entry in <see cref="Peers"/> counts as one node. Required if there is
+    /// only one peer.
     /// </summary>
     /// <remarks>
     /// If the value is lower than the actual number of nodes, incomplete DNS responses could result in two clusters.
@@ -133,7 +135,7 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets whether the node removes itself from the cluster on a graceful shutdown, transferring leadership
-    /// first. The last voter cannot leave and simply stops, as does a node that cannot leave within
+    /// first. A node stops without leaving if it is the last voter, or if it cannot leave within
     /// <see cref="LeaveTimeout"/>.
     /// </summary>
     /// <remarks>
@@ -141,15 +143,16 @@ public sealed class NodeOptions
     /// </remarks>
     public bool LeaveOnStop { get; set; }
 
-    /// <summary>Gets or sets how long leaving each group may delay shutdown. Must be positive.</summary>
+    /// <summary>Gets or sets how long a stopping node may spend trying to leave each group. Must be positive.</summary>
     /// <remarks>
     /// Leaving normally takes milliseconds. Many supervisors kill a process that hasn't stopped after 30 s.
     /// </remarks>
     public TimeSpan LeaveTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or sets how long a node waits for a silent leader before starting an election. The actual wait is
-    /// randomized between 1 and 1.5 times this value. Must be between 50 ms and one minute, and the same on every node.
+    /// Gets or sets how long a node waits without hearing from the leader before starting an election. The actual wait
+    /// is randomized between 1 and 1.5 times this value. Must be between 50 ms and one minute, and the same on every
+    /// node.
     /// </summary>
     /// <remarks>
     /// With the default of 500 ms, ten heartbeats may be lost, and a long garbage collection does not depose the
@@ -169,14 +172,15 @@ public sealed class NodeOptions
     /// priority. Must be between 50 ms and one hour.
     /// </summary>
     /// <remarks>
-    /// The wait quadruples each time the node loses leadership soon after taking over, which means within 30 times this
-    /// value. The maximum wait is 256 times this value.
+    /// The wait quadruples each time the node takes over and then leads for less than 30 times this value. The maximum
+    /// wait is 256 times this value.
     /// </remarks>
     public TimeSpan LeaderPriorityDelay { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or sets how long priorities don't undo a leadership transfer that was requested from this node. Must be
-    /// between zero and one day.
+    /// Gets or sets how long priority-based takeovers are suspended after this node transfers leadership on request.
+    /// The pause keeps a node with a higher priority from immediately undoing a manual transfer. Must be between zero
+    /// and one day.
     /// </summary>
     public TimeSpan LeaderPriorityPause { get; set; } = TimeSpan.FromMinutes(5);
 
@@ -192,38 +196,39 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets how long a call waits when too few voters are reachable to elect a leader. The call is then
-    /// rejected with a message that lists the missing voters. By default a call waits for the full call timeout, which
-    /// can outlast a restart of several nodes. Must not be negative.
+    /// rejected with a message that lists the missing voters. By default, a call waits until its own timeout expires,
+    /// which gives several nodes time to restart. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; set; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Gets or sets how long joining a group may take before the start fails. The timeout applies to waiting for a
-    /// member to respond, and then to catching up on all data. Must be positive. A node that was added before the
-    /// timeout remains a member and can be removed.
+    /// Gets or sets how long joining a group may take before the start fails. The timeout applies both to waiting for a
+    /// member to respond and to catching up on all data. Must be positive. A node that was added before the timeout
+    /// remains a member and can be removed.
     /// </summary>
     public TimeSpan JoinTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Gets or sets the maximum command size in bytes, up to 7 MiB. This size plus 128 bytes must not exceed an eighth
-    /// of <see cref="LogCacheBytes"/> or a quarter of <see cref="SegmentBytes"/>, so raise those first.
+    /// of <see cref="LogCacheBytes"/> or a quarter of <see cref="SegmentBytes"/>, so raise those two options first.
     /// </summary>
     /// <remarks>Every node holds each command in memory, and later commands wait while a large one is sent.</remarks>
     public int CommandBytesMax { get; set; } = 1 << 20;
 
     /// <summary>
-    /// Gets or sets how many bytes the log grows before the node takes a snapshot. Must be positive. If four times the
-    /// size of the last snapshot is larger, that is used instead.
+    /// Gets or sets how many bytes the log grows before the node takes a snapshot. Must be positive. The actual
+    /// threshold is the larger of this value and four times the size of the last snapshot.
     /// </summary>
     /// <remarks>
-    /// With the default of 64 MiB, a restart has little to replay, and a small state is rarely written.
+    /// With the default of 64 MiB, a restarted node has few entries to replay, and a node with a small state rarely
+    /// writes a snapshot.
     /// </remarks>
     public long SnapshotLogBytes { get; set; } = 64 << 20;
 
     /// <summary>
     /// Gets or sets how many log entries are retained after a snapshot for slightly lagging followers. Followers that
-    /// lag further receive the whole snapshot. Fewer entries are retained if they are larger than both the snapshot and
-    /// <see cref="SnapshotLogBytes"/>.
+    /// lag further receive the whole snapshot. Fewer entries are retained if their total size exceeds both the snapshot
+    /// and <see cref="SnapshotLogBytes"/>.
     /// </summary>
     public ulong TrailingEntries { get; set; } = 10_000;
 

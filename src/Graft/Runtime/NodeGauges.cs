@@ -144,19 +144,19 @@ internal sealed class NodeGauges
             "graft.execution.voids",
             () => Executions(static status => status.VoidEntries),
             "{entry}",
-            "Number of writes that this node appended in an entry that turned out to be void."
+            "Number of writes that this node appended as the leader, but whose effects were discarded as void."
         );
         _meters.Meter.CreateObservableCounter(
             "graft.execution.resets",
             () => Executions(static status => status.Resets),
             "{reset}",
-            "Number of times that this node has closed its executor."
+            "Number of times that this node has reset its executor, which runs commands on the leader."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.execution.failing",
             () => Executions(static status => status.Problem is null ? 0L : 1L),
             "{group}",
-            "1 if this node can't execute commands, or has failed to in the last ten minutes, else 0."
+            "1 if this node can't execute commands now, or couldn't at some time in the last ten minutes, else 0."
         );
         _meters.Meter.CreateObservableGauge(
             "graft.execution.refusing",
