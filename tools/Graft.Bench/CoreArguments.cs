@@ -24,13 +24,13 @@ internal sealed record CoreArguments
     private const int NodesMax = 101;
     private const int BatchMax = 4096;
 
-    internal IReadOnlyList<int> Nodes { get; private init; } = [3, 5];
+    internal IReadOnlyList<int> Nodes { get; init; } = [3, 5];
 
     internal IReadOnlyList<int> Batches { get; private init; } = [1, 64];
 
-    internal double Seconds { get; private init; } = 1;
+    internal double Seconds { get; init; } = 1;
 
-    internal BenchmarkParts Parts { get; private init; } = BenchmarkParts.All;
+    internal BenchmarkParts Parts { get; init; } = BenchmarkParts.All;
 
     internal bool HasRival { get; private init; }
 

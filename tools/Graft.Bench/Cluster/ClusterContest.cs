@@ -15,49 +15,68 @@ internal static class ClusterContest
     {
         string root = Path.Join(plan.Directory, $"graft-bench-{Environment.ProcessId}");
         Directory.CreateDirectory(root);
-        List<IMeasuredCluster> clusters = [];
+        Contestant[] contestants =
+        [
+            .. plan.Sides.Select((side, at) => new Contestant(side, at > 0 && plan.RivalsMayFail)),
+        ];
         try
         {
-            foreach ((int at, ClusterSide side) in plan.Sides.Index())
+            foreach ((int at, Contestant contestant) in contestants.Index())
             {
                 string data = Directory.CreateDirectory(Path.Join(root, $"side{at}")).FullName;
-                clusters.Add(await side.StartAsync(data, cancellation));
+                await contestant.StartAsync(data, cancellation);
             }
 
             if (plan.Warm > 0)
             {
-                ClusterLoad warm = plan.Loads[0] with { Clients = 64, Seconds = plan.Warm };
-                await Task.WhenAll(
-                    clusters.Select(cluster => cluster.LoadAsync(warm, static () => Task.CompletedTask, cancellation))
-                );
+                await WarmUpAsync(plan, contestants.Where(static each => each.Side.NeedsWarmUp), cancellation);
             }
 
-            return await MeasureAsync(plan, clusters, root, cancellation);
+            return await MeasureAsync(plan, contestants, root, cancellation);
         }
         finally
         {
-            foreach (IMeasuredCluster cluster in clusters)
+            foreach (Contestant contestant in contestants)
             {
-                await cluster.DisposeAsync();
+                await contestant.DisposeAsync();
             }
 
             Directory.Delete(root, recursive: true);
         }
     }
 
+    private static async Task WarmUpAsync(
+        ContestPlan plan,
+        IEnumerable<Contestant> contestants,
+        CancellationToken cancellation
+    )
+    {
+        ClusterLoad warm = plan.Loads[0] with { Clients = 64, Seconds = plan.Warm };
+        if (!plan.WarmsUpSeparately)
+        {
+            await Task.WhenAll(contestants.Select(contestant => contestant.WarmUpAsync(warm, cancellation)));
+            return;
+        }
+
+        foreach (Contestant contestant in contestants)
+        {
+            await Progress.SayAsync($"warming up {contestant.Side.Name}");
+            foreach (ClusterLoad load in plan.Loads.Prepend(warm))
+            {
+                await contestant.WarmUpAsync(load, cancellation);
+            }
+        }
+    }
+
     private static async Task<ContestResult> MeasureAsync(
         ContestPlan plan,
-        List<IMeasuredCluster> clusters,
+        Contestant[] contestants,
         string root,
         CancellationToken cancellation
     )
     {
         int[] sizes = [.. plan.Loads.Select(static load => load.Size).Distinct()];
         var limits = sizes.ToDictionary(static size => size, size => new MachineLimits(root, size, LimitTime));
-        var runs = plan.Loads.ToDictionary(
-            static load => load,
-            _ => plan.Sides.Select(static _ => new List<ClusterRun>()).ToArray()
-        );
         try
         {
             for (int round = 1; round <= plan.Rounds; round++)
@@ -69,19 +88,16 @@ internal static class ClusterContest
 
                 foreach (ClusterLoad load in plan.Loads)
                 {
-                    foreach ((int side, IMeasuredCluster cluster) in clusters.Index())
+                    foreach (Contestant contestant in contestants)
                     {
-                        ClusterRun run = await ClusterRun.MeasureAsync(cluster, load, cancellation);
-                        runs[load][side].Add(run);
-                        string who = $"{load.Clients} × {load.What} of {load.Size} bytes, {plan.Sides[side].Name}";
-                        await Progress.SayAsync($"round {round} of {plan.Rounds}, {who}: {run.PerSecond:N0}/s");
+                        await contestant.MeasureAsync(load, $"round {round} of {plan.Rounds}", cancellation);
                     }
                 }
             }
 
             return new ContestResult(
                 limits.ToDictionary(static limit => limit.Key, static limit => limit.Value.Figures),
-                runs.ToDictionary(static run => run.Key, static run => Array.ConvertAll(run.Value, ClusterRun.MedianOf))
+                contestants
             );
         }
         finally

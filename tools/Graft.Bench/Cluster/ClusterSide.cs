@@ -12,6 +12,9 @@ internal sealed record ClusterSide(string Name, Func<string, CancellationToken, 
 
     private const string OtherBuild = "graft=";
 
+    /// <summary>False for a system that spends its time in native code, and so doesn't wait for the JIT.</summary>
+    internal bool NeedsWarmUp { get; init; } = true;
+
     internal static ClusterSide Own(int nodes, string? program = null, int groups = 1) =>
         new(program is null ? "Graft" : $"Graft of {program}", (root, stop) =>
             OwnCluster.StartAsync(nodes, program, ["--groups", $"{groups}"], root, stop)
@@ -48,6 +51,9 @@ internal sealed record ClusterSide(string Name, Func<string, CancellationToken, 
             ? new ClusterSide(version, (root, stop) => EtcdCluster.StartAsync(script, nodes, root, stop))
             : new ClusterSide(name == "canonical" ? version : $"{version}, shared calls", (root, stop) =>
                 CanonicalCluster.StartAsync(script, nodes, name != "canonical", root, stop)
-            );
+            )
+            {
+                NeedsWarmUp = false,
+            };
     }
 }

@@ -1,32 +1,27 @@
-using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft.Bench.Log;
 
-/// <summary>A caller that blocks its thread until each append completes.</summary>
-internal sealed class BlockingCaller : ILogCompletion
+/// <summary>A caller that blocks its thread until the log's writer thread completes each append.</summary>
+internal sealed class BlockingCaller(LogWriter writer, AppendedBatches batches) : ILogCompletion
 {
     private readonly object _gate = new();
-    private readonly LogWrite _write = new();
     private bool _isDone;
-    private ulong _index;
+    private string? _failure;
 
     /// <summary>Returns the time of each append within the duration, in microseconds.</summary>
-    internal List<double> Measure(LogWriter writer, byte[] payload, TimeSpan duration) =>
-        Repeated.Measure(duration, () => Append(writer, payload));
+    internal List<double> Measure(TimeSpan duration) => Repeated.Measure(duration, Append);
 
-    void ILogCompletion.Durable(LogWrite write, FlushToken token) => Wake();
+    void ILogCompletion.Durable(LogWrite write, FlushToken token) => Wake(failure: null);
 
-    void ILogCompletion.NoSpace(LogWrite write) => Wake();
+    void ILogCompletion.NoSpace(LogWrite write) => Wake("The disk is full.");
 
-    void ILogCompletion.Failed(LogWrite write, Exception why) => Wake();
+    void ILogCompletion.Failed(LogWrite write, Exception why) => Wake(why.Message);
 
-    private void Append(LogWriter writer, byte[] payload)
+    private void Append()
     {
-        _write.Begin(new GroupId(1));
-        _write.Add(StoredEntry.Born(EntryId.Of(1, ++_index), EntryKind.Command, payload));
         _isDone = false;
-        writer.Submit(_write, this);
+        writer.Submit(batches.Next(), this);
         lock (_gate)
         {
             while (!_isDone)
@@ -34,13 +29,18 @@ internal sealed class BlockingCaller : ILogCompletion
                 Monitor.Wait(_gate);
             }
         }
+
+        if (_failure is not null)
+        {
+            throw new BenchmarkFailedException(_failure);
+        }
     }
 
-    private void Wake()
+    private void Wake(string? failure)
     {
         lock (_gate)
         {
-            _isDone = true;
+            (_isDone, _failure) = (true, failure);
             Monitor.Pulse(_gate);
         }
     }

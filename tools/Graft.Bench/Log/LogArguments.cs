@@ -29,17 +29,17 @@ internal sealed record LogArguments
 
     internal string? Directory { get; private init; }
 
-    internal IReadOnlyList<int> Sizes { get; private init; } = [64, 256, 4096, 65536];
+    internal IReadOnlyList<int> Sizes { get; init; } = [64, 256, 4096, 65536];
 
     internal IReadOnlyList<int> Appenders { get; private init; } = [1, 16, 256, 4096];
 
-    internal double Seconds { get; private init; } = 2;
+    internal double Seconds { get; init; } = 2;
 
     internal int RecoveryMiB { get; private init; } = 1024;
 
     internal int MillionEntries { get; private init; } = 10;
 
-    internal string? Only { get; private init; }
+    internal string? Only { get; init; }
 
     internal bool HasRival { get; private init; }
 

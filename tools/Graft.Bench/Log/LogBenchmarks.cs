@@ -106,18 +106,19 @@ internal static class LogBenchmarks
         var theirs = new List<double>();
         using var loop = new RawLoop(disk, "raw");
         WriteAheadLog log = WriteAheadLog.Open(disk, Options);
-        var writes = new OwnThread(log, payload, batch);
+        var batches = new AppendedBatches(payload, batch);
+        var writes = new OwnThread(log, batches);
         writes.Measure(slice);
-        byte[] bytes = new byte[writes.BatchBytes];
+        byte[] bytes = new byte[batches.DiskBytes];
         loop.Measure(bytes, slice);
         using var writer = new LogWriter(WriteAheadLog.Open(new FileDisk(root + "-caller"), Options));
-        var blocking = new BlockingCaller();
-        blocking.Measure(writer, payload, slice);
+        var blocking = new BlockingCaller(writer, new AppendedBatches(payload, batch));
+        blocking.Measure(slice);
         for (int round = 0; round < Rounds; round++)
         {
             raw.AddRange(loop.Measure(bytes, slice));
             own.AddRange(writes.Measure(slice));
-            caller.AddRange(blocking.Measure(writer, payload, slice));
+            caller.AddRange(blocking.Measure(slice));
             wakes.Add(WakeUp.Measure(slice / 4, 100));
             if (rival is not null)
             {

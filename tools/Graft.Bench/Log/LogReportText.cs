@@ -15,8 +15,8 @@ internal static class LogReportText
             Line(text, $"");
             Line(
                 text,
-                $"One appender, median latency in µs. Raw: write and fsync of as many bytes in a preallocated file. "
-                    + "Cross-thread: always one entry"
+                "One appender, median latency in µs. Raw: write and fsync of as many bytes in a preallocated file. "
+                    + "Cross-thread: the same append through the log's writer thread"
             );
             Line(
                 text,

@@ -26,7 +26,10 @@ internal sealed class ProgramCluster : IMeasuredCluster
     internal static ClusterSide Side(string synchronous, bool isReplicated) =>
         new($"{(isReplicated ? "under graft run" : "standalone")}, {synchronous}", (root, stop) =>
             StartAsync(synchronous, isReplicated, root, stop)
-        );
+        )
+        {
+            NeedsWarmUp = isReplicated,
+        };
 
     // The fsync count isn't available.
     public Task<long> CountFlushesAsync() => Task.FromResult(0L);

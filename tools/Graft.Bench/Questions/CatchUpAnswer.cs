@@ -11,15 +11,15 @@ internal static class CatchUpAnswer
     private const int Values = 8192;
     private const int Size = 65536;
     private const int Writers = 16;
-    private const double Megabytes = (double)Values * Size / 1e6;
 
     // This register is written last, so a node that has it has caught up.
     private const ulong Mark = 1_000_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    internal static async Task<Answer> MeasureAsync(CancellationToken stop)
+    internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
+        int values = arguments.Pace.Count(Values);
         string root = Directory.CreateTempSubdirectory("graft-catch-up-").FullName;
         try
         {
@@ -32,10 +32,10 @@ internal static class CatchUpAnswer
 
             // The first run takes no snapshot, so the log is sent. The second keeps almost no log, so a snapshot is
             // sent.
-            double log = await MeasureAsync(Path.Join(root, "log"), ["--snapshot-log", "8589934592"], stop);
-            double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], stop);
+            double log = await MeasureAsync(Path.Join(root, "log"), ["--snapshot-log", "8589934592"], values, stop);
+            double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], values, stop);
             return new Answer(
-                $"A new node joins a node that has {Figure.Rate(Values)} values of {Figure.Rate(Size)} "
+                $"A new node joins a node that has {Figure.Rate(values)} values of {Figure.Rate(Size)} "
                     + "bytes in memory. The time to join an empty node is subtracted. "
                     + "The limit is the disk's rate with one fsync per MiB.",
                 ["method", "MB/s", "share of the limit"],
@@ -65,14 +65,14 @@ internal static class CatchUpAnswer
     }
 
     // Returns megabytes per second.
-    private static async Task<double> MeasureAsync(string root, string[] extra, CancellationToken stop)
+    private static async Task<double> MeasureAsync(string root, string[] extra, int values, CancellationToken stop)
     {
         TimeSpan empty = await JoinAsync($"{root}-empty", extra, 0, stop);
-        TimeSpan full = await JoinAsync(root, extra, Values, stop);
+        TimeSpan full = await JoinAsync(root, extra, values, stop);
         await Progress.SayAsync(
             $"a node joined in {full.TotalSeconds:0.00} s with data, and in {empty.TotalSeconds:0.00} s without"
         );
-        return Megabytes / (full - empty).TotalSeconds;
+        return (double)values * Size / 1e6 / (full - empty).TotalSeconds;
     }
 
     // Measures from the start of the second node's process until it has applied everything.

@@ -9,15 +9,14 @@ namespace Graft.Bench.Answers;
 /// </summary>
 internal static class FailoverAnswer
 {
-    private const int Rounds = 7;
-
     // The default: the minimum time, in milliseconds, that a follower waits before it campaigns.
     private const double ElectionTimeout = 500;
 
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(0.7);
 
-    internal static async Task<Answer> MeasureAsync(CancellationToken stop)
+    internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
+        int rounds = arguments.Pace.Rounds(5);
         string root = Directory.CreateTempSubdirectory("graft-failover-").FullName;
         NodeAddress[] addresses = [.. FreePorts.Find(3).Select(static port => new NodeAddress("127.0.0.1", port))];
         var nodes = new NodeChild[addresses.Length];
@@ -36,7 +35,7 @@ internal static class FailoverAnswer
                 ("shuts down gracefully (SIGTERM)", [], node => nodes[node].StopAsync()),
                 ("transfers leadership", [], node => TransferAsync(connections, node)),
             ];
-            for (int round = 0; round < Rounds; round++)
+            for (int round = 0; round < rounds; round++)
             {
                 foreach ((string name, List<double> pauses, Func<int, Task> go) in ways)
                 {
@@ -47,7 +46,7 @@ internal static class FailoverAnswer
                     await FindLeaderAsync(connections, nodes, stop);
                     await Task.Delay(Settling, stop);
                     pauses.Add(writers.Longest.TotalMilliseconds);
-                    await Progress.SayAsync($"round {round + 1} of {Rounds}, the leader {name}: {pauses[^1]:0} ms");
+                    await Progress.SayAsync($"round {round + 1} of {rounds}, the leader {name}: {pauses[^1]:0} ms");
                     if (nodes[leader].HasExited)
                     {
                         await nodes[leader].DisposeAsync();
@@ -58,7 +57,7 @@ internal static class FailoverAnswer
 
             return new Answer(
                 $"Three nodes with default options, six clients that write continuously: the longest gap between two "
-                    + $"acknowledged writes, {Rounds} rounds. A follower waits {ElectionTimeout} ms or more before "
+                    + $"acknowledged writes, {rounds} rounds. A follower waits {ElectionTimeout} ms or more before "
                     + "it starts an election.",
                 ["the leader", "median ms", "min", "max"],
                 [

@@ -9,8 +9,13 @@ internal static class Figure
 
     internal static string Milliseconds(double value) => Short(value);
 
-    internal static string Ratio(double value) =>
-        value.ToString(value < 10 ? "0.0" : "0", CultureInfo.InvariantCulture) + " ×";
+    internal static string PerSecond(double perSecond) => $"{Rate(perSecond)}/s";
+
+    internal static string Latencies(double p50, double p99) => $"{Milliseconds(p50)}, {Milliseconds(p99)}";
+
+    internal static string Clients(int count) => count == 1 ? "1 client" : $"{Rate(count)} clients";
+
+    internal static string Ratio(double value) => $"{Short(value)} ×";
 
     internal static string Short(double value) =>
         value.ToString(

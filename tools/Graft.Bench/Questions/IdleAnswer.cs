@@ -6,15 +6,19 @@ namespace Graft.Bench.Answers;
 /// <summary>Measures the CPU time and memory of idle nodes.</summary>
 internal static class IdleAnswer
 {
-    private const int Seconds = 10;
+    private static readonly int[] GroupCounts = [1, 1000];
 
-    internal static async Task<Answer> MeasureAsync(CancellationToken stop)
+    internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
+        int seconds = arguments.Pace.Count(10);
+
+        // Idle clusters don't compete for the machine, so they are measured at the same time.
+        IdleNodes[] clusters = await Task.WhenAll(
+            GroupCounts.Select(groups => IdleNodes.MeasureAsync(3, groups, seconds, stop))
+        );
         List<string[]> rows = [];
-        List<BarGroup> picture = [];
-        foreach (int groups in (int[])[1, 1000])
+        foreach ((int groups, IdleNodes idle) in GroupCounts.Zip(clusters))
         {
-            IdleNodes idle = await IdleNodes.MeasureAsync(3, groups, Seconds, stop);
             double others = idle.Share.Skip(1).Average();
             rows.Add([
                 Figure.Rate(groups),
@@ -23,24 +27,14 @@ internal static class IdleAnswer
                 Figure.Rate(idle.Megabytes[0]),
                 Figure.Rate(idle.Megabytes.Skip(1).Average()),
             ]);
-            picture.Add(
-                new BarGroup(
-                    groups == 1 ? "1 group" : string.Create(CultureInfo.InvariantCulture, $"{groups:N0} groups"),
-                    [
-                        Bar.Own(idle.Share[0], Percent(idle.Share[0]), "of a core, leader"),
-                        Bar.Own(others, Percent(others), "of a core, others"),
-                        Bar.Limit("target", 0.02, Percent(0.02)),
-                    ]
-                )
-            );
         }
 
         return new Answer(
-            $"Three nodes, all members of the same groups, {Seconds} s after an equally long idle period. "
-                + "The target is 2 % of a core, and 300 MB with a thousand groups.",
+            $"Three nodes, all members of the same groups, measured for {seconds} s after the groups have become idle. "
+                + "CPU time is a share of one core, and memory is the resident set size.",
             ["groups", "leader CPU", "follower CPU", "leader MiB", "follower MiB"],
             rows,
-            picture
+            []
         );
     }
 

@@ -9,14 +9,13 @@ namespace Graft.Bench.Answers;
 /// </summary>
 internal static class ProgramAnswer
 {
-    private const int Rounds = 15;
+    // Eleven processes must JIT-compile their code, and a single writer gives them few calls to count.
+    private const double WarmSeconds = 20;
 
-    // Eleven processes must JIT-compile their code, and a single writer gives them few calls to profile.
-    private const double WarmSeconds = 45;
-
-    internal static async Task<Answer> MeasureAsync(CancellationToken stop)
+    internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
-        var load = new ClusterLoad { Clients = 1, Seconds = 1 };
+        int rounds = arguments.Pace.Rounds(7);
+        var load = new ClusterLoad { Clients = 1, Seconds = arguments.Pace.Seconds(0.8) };
         ClusterSide[] sides =
         [
             ProgramCluster.Side("FULL", isReplicated: true),
@@ -28,12 +27,13 @@ internal static class ProgramAnswer
                 Name = "one client's writes",
             },
         ];
-        var plan = new ContestPlan(sides, [load]) { Rounds = Rounds, Warm = WarmSeconds };
+        var plan = new ContestPlan(sides, [load]) { Rounds = rounds, Warm = arguments.Pace.WarmSeconds(WarmSeconds) };
         ContestResult result = await ClusterContest.RunAsync(plan, stop);
         double[] rates = [.. sides.Select((_, side) => result.Of(load, side).PerSecond)];
         return new Answer(
-            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {Rounds} rounds of 1 s, "
-                + $"interleaved with one client's writes ({Figure.Rate(rates[^1])} per second).",
+            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {rounds} rounds of "
+                + $"{load.Seconds} s, interleaved with one client's writes to three plain Graft nodes "
+                + $"({Figure.Rate(rates[^1])} per second).",
             ["`synchronous`", "commits/s", "without Graft", "ratio", "ratio to one client's writes"],
             [Row("FULL", 0), Row("NORMAL", 2)],
             [Group("FULL", 0), Group("NORMAL", 2)]

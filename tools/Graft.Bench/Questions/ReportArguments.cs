@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 
 namespace Graft.Bench.Answers;
 
@@ -13,8 +14,10 @@ internal sealed record ReportArguments
     /// <summary>Whether to include the long-running measurements.</summary>
     internal bool IsLarge { get; private init; }
 
-    /// <summary>The path of the rqlite server executable.</summary>
-    internal string? Rqlite { get; private init; }
+    internal ReportPace Pace { get; private init; } = new(IsSmoke: false, ChosenRounds: null);
+
+    /// <summary>The systems of the embedded benchmark, starting with the baseline; null for the default list.</summary>
+    internal IReadOnlyList<string>? Systems { get; private init; }
 
     internal static bool TryParse(
         ReadOnlySpan<string> args,
@@ -22,7 +25,12 @@ internal sealed record ReportArguments
         [NotNullWhen(false)] out string? error
     )
     {
-        arguments = new ReportArguments { Page = File.Exists(ReportPage.Default) ? ReportPage.Default : null };
+        // The results of a partial comparison or of a smoke run don't belong on the project's page.
+        bool isTrial = args.Contains("--systems") || args.Contains("--smoke");
+        arguments = new ReportArguments
+        {
+            Page = !isTrial && File.Exists(ReportPage.Default) ? ReportPage.Default : null,
+        };
         List<Question> selected = [];
         error = null;
         for (int i = 0; i < args.Length && error is null; i++)
@@ -41,12 +49,26 @@ internal sealed record ReportArguments
                     arguments = arguments with { Page = next };
                     i++;
                     break;
-                case "--rqlite" when File.Exists(next):
-                    arguments = arguments with { Rqlite = next };
+                case "--page":
+                    error = $"--page must be an existing file, but was '{next}'.";
+                    break;
+                case "--smoke":
+                    arguments = arguments with { Pace = arguments.Pace with { IsSmoke = true } };
+                    break;
+                case "--rounds"
+                    when int.TryParse(next, CultureInfo.InvariantCulture, out int rounds) && rounds is >= 1 and <= 99:
+                    arguments = arguments with { Pace = arguments.Pace with { ChosenRounds = rounds } };
                     i++;
                     break;
-                case "--page" or "--rqlite":
-                    error = $"{argument} must be an existing file, but was '{next}'.";
+                case "--rounds":
+                    error = $"--rounds must be a number from 1 to 99, but was '{next}'.";
+                    break;
+                case "--systems" when !next.Split(',').Except(EmbeddedSystems.All, StringComparer.Ordinal).Any():
+                    arguments = arguments with { Systems = next.Split(',') };
+                    i++;
+                    break;
+                case "--systems":
+                    error = $"--systems must be a comma-separated list of the systems below, but was '{next}'.";
                     break;
                 default:
                     if (Bench.Answers.Questions.All.FirstOrDefault(question => question.Name == argument) is { } found)

@@ -3,46 +3,59 @@ using System.Text;
 namespace Graft.Bench.Answers;
 
 /// <summary>
-/// The benchmark results page. This tool owns the section between each question's two marker comments.
+/// The benchmark results page. This tool owns the text between each pair of marker comments: one pair per question, and
+/// one for the machine.
 /// </summary>
 internal sealed class ReportPage(string path)
 {
     internal const string Default = "docs/internals/benchmarks.md";
 
     private const string Pictures = "pictures";
+    private const string MachinePart = "machine";
+    private const string NoResult = "This benchmark has not been run on the machine above.\n";
+    private const int Columns = 120;
 
-    /// <summary>Replaces one result and its chart, keeping the text around it.</summary>
-    /// <exception cref="BenchmarkFailedException">The page has no markers for the question.</exception>
+    private string PictureFolder =>
+        Path.Join(Path.GetDirectoryName(Path.GetDirectoryName(Path.GetFullPath(path))), Pictures);
+
+    /// <summary>
+    /// Replaces one result and its chart, keeping the text around it. If the page names another machine, all other
+    /// results are removed, so that the page never mixes machines.
+    /// </summary>
+    /// <exception cref="BenchmarkFailedException">The page lacks a pair of markers.</exception>
     internal async Task WriteAsync(Question question, Answer answer, string machine, CancellationToken cancellation)
     {
-        string text = await File.ReadAllTextAsync(path, cancellation);
-        (string begin, string end) = ($"<!-- answer {question.Name} -->\n", $"<!-- end {question.Name} -->");
-        int from = text.IndexOf(begin, StringComparison.Ordinal);
-        int to = text.IndexOf(end, StringComparison.Ordinal);
-        if (from < 0 || to < from)
+        string before = await File.ReadAllTextAsync(path, cancellation);
+        string text = Replace(before, MachinePart, $"{machine}\n");
+        IEnumerable<Question> outdated = text == before ? [question] : Questions.All;
+        text = outdated.Aggregate(text, (page, each) => Replace(page, each.Name, NoResult));
+        Directory.CreateDirectory(PictureFolder);
+        foreach (Question each in outdated)
         {
-            throw new BenchmarkFailedException(
-                $"{path} has no markers for this benchmark. It must contain the lines {begin.TrimEnd()} and {end}."
-            );
+            File.Delete(Path.Join(PictureFolder, PictureOf(each)));
         }
 
-        string name = $"bench-{question.Name}.svg";
-        string folder = Path.Join(Path.GetDirectoryName(Path.GetDirectoryName(Path.GetFullPath(path))), Pictures);
-        Directory.CreateDirectory(folder);
-        string picture = BarPicture.Draw(question.Text, answer.Picture);
-        await File.WriteAllTextAsync(Path.Join(folder, name), picture, cancellation);
-        // The page's introduction names the machine of most results. Mention the machine only if it differs.
-        int head = text.IndexOf("<!-- answer ", StringComparison.Ordinal);
-        string measuredOn = text.AsSpan(0, head).Contains(machine, StringComparison.Ordinal) ? "" : $" {machine}";
-        string part = $"![{question.Text}](../{Pictures}/{name})\n\n{Table(answer)}\n{answer.Method}{measuredOn}\n";
-        await File.WriteAllTextAsync(path, $"{text[..(from + begin.Length)]}{part}{text[to..]}", cancellation);
+        string part = $"{Table(answer)}\n{Wrap(answer.Method)}\n";
+        if (answer.Picture.Count > 0)
+        {
+            string picture = BarPicture.Draw(question.Text, answer.Picture);
+            await File.WriteAllTextAsync(
+                Path.Join(PictureFolder, PictureOf(question)),
+                picture,
+                CancellationToken.None
+            );
+            part = $"![{question.Text}](../{Pictures}/{PictureOf(question)})\n\n{part}";
+        }
+
+        // An interruption must not leave the page half written.
+        await File.WriteAllTextAsync(path, Replace(text, question.Name, part), CancellationToken.None);
     }
 
     internal static string Table(Answer answer)
     {
         var table = new StringBuilder();
         Line(answer.Columns);
-        Line([.. answer.Columns.Select(static (_, column) => column == 0 ? "---" : "---:")]);
+        Line(answer.Columns.Select((_, column) => answer.Rows.Any(row => IsText(row[column])) ? "---" : "---:"));
         foreach (string[] row in answer.Rows)
         {
             Line(row);
@@ -51,5 +64,37 @@ internal sealed class ReportPage(string path)
         return table.ToString();
 
         void Line(IEnumerable<string> cells) => table.Append("| ").AppendJoin(" | ", cells).Append(" |\n");
+
+        static bool IsText(string cell) => cell is [not (>= '0' and <= '9'), ..];
+    }
+
+    private static string PictureOf(Question question) => $"bench-{question.Name}.svg";
+
+    private static string Wrap(string paragraph)
+    {
+        List<string> lines = [];
+        foreach (string word in paragraph.Split(' '))
+        {
+            if (lines.Count > 0 && lines[^1].Length + word.Length < Columns)
+            {
+                lines[^1] = $"{lines[^1]} {word}";
+            }
+            else
+            {
+                lines.Add(word);
+            }
+        }
+
+        return string.Join('\n', lines);
+    }
+
+    private string Replace(string text, string name, string part)
+    {
+        (string begin, string end) = ($"<!-- answer {name} -->\n", $"<!-- end {name} -->");
+        int from = text.IndexOf(begin, StringComparison.Ordinal);
+        int to = text.IndexOf(end, StringComparison.Ordinal);
+        return from >= 0 && to > from
+            ? $"{text[..(from + begin.Length)]}{part}{text[to..]}"
+            : throw new BenchmarkFailedException($"{path} must contain the lines {begin.TrimEnd()} and {end}.");
     }
 }

@@ -7,16 +7,19 @@ namespace Graft.Bench.Answers;
 /// <summary>Measures the startup time of <c>graft start</c> after a kill, by database size.</summary>
 internal static class StartAnswer
 {
-    private const int Rounds = 3;
-    private const int RowsAtOnce = 100_000;
+    private const int RowsAtOnce = 10_000;
+    private const int StatementMegabytes = 10;
 
-    // Each statement inserts 100 MB.
     private static readonly string Fill =
         $"[\"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {RowsAtOnce}) "
         + "INSERT INTO big(t) SELECT hex(randomblob(500)) FROM n\"]";
 
     internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
+        int rounds = arguments.Pace.Rounds(3);
+
+        // The sizes are numbers of statements.
+        int[] sizes = arguments.IsLarge ? [0, 20, 100, 1000] : [0, arguments.Pace.Count(20)];
         string root = Directory.CreateTempSubdirectory("graft-start-").FullName;
         string address = $"127.0.0.1:{FreePorts.Find(1)[0]}";
         using var http = new HttpClient { BaseAddress = new Uri($"http://{address}") };
@@ -24,13 +27,9 @@ internal static class StartAnswer
         try
         {
             int filled = 0;
-            foreach ((string name, int statements) in ((string, int)[])[("empty", 0), ("1 GB", 10), ("10 GB", 100)])
+            foreach (int statements in sizes)
             {
-                if (statements > 10 && !arguments.IsLarge)
-                {
-                    continue;
-                }
-
+                string name = statements == 0 ? "empty" : $"{Figure.Rate(statements * StatementMegabytes)} MB";
                 await using (ServerChild server = await StartAsync())
                 {
                     await PostAsync("[\"CREATE TABLE IF NOT EXISTS big(id INTEGER PRIMARY KEY, t TEXT)\"]");
@@ -41,7 +40,7 @@ internal static class StartAnswer
                 }
 
                 List<double> times = [];
-                for (int round = 0; round < Rounds; round++)
+                for (int round = 0; round < rounds; round++)
                 {
                     long began = Stopwatch.GetTimestamp();
                     await using ServerChild server = await StartAsync();
@@ -54,8 +53,8 @@ internal static class StartAnswer
             }
 
             return new Answer(
-                $"One node, after SIGKILL, from the start of its process to its first insert, median of {Rounds}. "
-                    + "The limit is the time to read all its files. `--large` adds 10 GB.",
+                $"One node, after SIGKILL, from the start of its process to its first insert, median of {rounds}. "
+                    + "The limit is the time to read all its files, which are in the page cache.",
                 ["database", "start, s", "limit, s"],
                 [
                     .. found.Select(static each =>

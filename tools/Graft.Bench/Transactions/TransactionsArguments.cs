@@ -58,6 +58,9 @@ internal sealed record TransactionsArguments
 
     internal int Rounds { get; init; } = 3;
 
+    /// <summary>The warm-up time of each cluster; null for five times the length of a round, up to a limit.</summary>
+    internal double? WarmSeconds { get; init; }
+
     internal string? Directory { get; private init; }
 
     internal string? OtherBuild { get; private init; }

@@ -177,7 +177,9 @@ internal static class TransactionsCommand
         bool isOpen = true
     )
     {
-        double seconds = isWarming ? Math.Min(WarmingMax, arguments.Seconds * 5) : arguments.Seconds;
+        double seconds = isWarming
+            ? arguments.WarmSeconds ?? Math.Min(WarmingMax, arguments.Seconds * 5)
+            : arguments.Seconds;
         TimeSpan pause = isWarming ? default : arguments.Pause;
         var window = new LoadWindow();
         var tally = new TransactionTally();

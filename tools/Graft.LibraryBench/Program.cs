@@ -1,0 +1,3 @@
+using Graft.LibraryBench;
+
+return await LibraryCommand.RunAsync(args);
