@@ -142,6 +142,23 @@ public sealed class FileDisk : IDisk
         return new MachineFile(_calls, OpenHandle(Resolve(file), how, operation, file), file);
     }
 
+    /// <inheritdoc cref="ISystemCalls.TryOpenDirect"/>
+    internal IDiskFile? TryOpenDirect(string file) =>
+        _calls.TryOpenDirect(Resolve(file)) is { } handle ? new MachineFile(_calls, handle, file) : null;
+
+    /// <summary>Returns the free space of the file system in bytes, or zero if it can't be determined.</summary>
+    internal long MeasureFreeBytes()
+    {
+        try
+        {
+            return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(_root)! : _root).AvailableFreeSpace;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return 0;
+        }
+    }
+
     /// <inheritdoc/>
     public void Rename(string file, string newPath)
     {

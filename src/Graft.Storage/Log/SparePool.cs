@@ -15,6 +15,13 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     // write and fsync (fs/ext4/inode.c: ext4_block_write_begin, mpage_process_page_bufs).
     private const int WriteBytesMax = 64 << 10;
 
+    // Retired segments are always kept up to the regular number of spares. Further ones are kept within these limits,
+    // and only on a disk that has plenty of free space.
+    private const int RegularMax = 3;
+    private const int ExtraMax = 8;
+    private const long ExtraBytesMax = 128L << 20;
+    internal const long FreeBytesMin = 2L << 30;
+
     private const string Prefix = "spare-";
 
     // Never modified, so all logs in the process share it.
@@ -182,7 +189,7 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     /// </summary>
     internal void Recycle(string path, bool hasBadSectors)
     {
-        if (_ready.Count >= 3 || hasBadSectors || SizeOf(path) != segmentBytes)
+        if (!HasRoomForAnother() || hasBadSectors || SizeOf(path) != segmentBytes)
         {
             disk.Delete(path);
             return;
@@ -193,6 +200,17 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         _isRenamed = true;
         _ready.Enqueue(spare);
     }
+
+    // A compaction retires several segments at once, at a time when the regular spares have already been replaced.
+    // Deleting those segments would mean that a busy log zeroes every segment that it writes.
+    private bool HasRoomForAnother() =>
+        _ready.Count < RegularMax
+        || (
+            (_ready.Count - RegularMax + 1) * segmentBytes <= ExtraBytesMax
+            && _ready.Count < RegularMax + ExtraMax
+            && disk is FileDisk real
+            && real.MeasureFreeBytes() >= FreeBytesMin
+        );
 
     // Segments created with other settings may have another size. A smaller one, reused as a spare, would have to grow
     // during a batch.
@@ -217,14 +235,18 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
             file.Write(Zeros.AsSpan(0, Math.Min(WriteBytesMax, count - at)), zeroed + at);
         }
 
-        file.Flush();
-        _growing = (name, file, zeroed + count);
-        if (zeroed + count == segmentBytes)
+        if (zeroed + count < segmentBytes)
         {
-            file.Dispose();
-            _growing = null;
-            _ready.Enqueue(name);
+            // An fsync of a growing file also commits the file system's journal, and waiting writes would wait for it.
+            file.BeginFlush(zeroed, count);
+            _growing = (name, file, zeroed + count);
+            return;
         }
+
+        file.Flush();
+        file.Dispose();
+        _growing = null;
+        _ready.Enqueue(name);
     }
 
     private void Abandon()

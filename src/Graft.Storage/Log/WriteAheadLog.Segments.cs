@@ -113,6 +113,7 @@ public sealed partial class WriteAheadLog
         _active = new Segment(number, path, file, _options.SegmentBytes);
         _segments.Add(number, _active);
         _position = SegmentHeader.Size;
+        _direct.Open((_disk as FileDisk)?.TryOpenDirect(path), _position);
         _hasAllRows = true;
         Volatile.Write(ref _isCrowded, ExtentOfBeginning() > _options.SegmentBytes / CrowdedPart);
         if (before is not null)

@@ -103,6 +103,13 @@ public sealed partial class WriteAheadLog
         // All of recovery relies on this: a batch is never written before the previous one is durable.
         Invariant.Check(_isOpen && !_isInFlight && _durableBatch == _writtenBatch, _durableBatch, _writtenBatch);
         (ReadOnlyMemory<byte> batch, long at) = CloseBatch();
+        if (_direct.IsOpen)
+        {
+            // A direct write blocks until the device has the data, and callers expect only Flush to wait for the disk.
+            _unwritten = (batch, at);
+            return;
+        }
+
         try
         {
             _active!.File.Write(batch.Span, at);
@@ -134,6 +141,12 @@ public sealed partial class WriteAheadLog
             if (Planted.DurableBeforeFlushEnds)
             {
                 _durableBatch = _writtenBatch;
+            }
+
+            if (!_unwritten.Bytes.IsEmpty)
+            {
+                _direct.Append(_unwritten.Bytes.Span, _unwritten.At);
+                _unwritten = default;
             }
 
             FlushToken token = FlushToken.Flush(_active.File, _writtenBatch);

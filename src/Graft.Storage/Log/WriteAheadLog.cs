@@ -29,6 +29,10 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly GroupTable _groups = new();
     private readonly SortedDictionary<ulong, Segment> _segments = [];
     private readonly EntryIndexPool _indexPool = new();
+    private readonly DirectAppender _direct = new();
+
+    // The batch that Write has left for Flush to write with direct I/O.
+    private (ReadOnlyMemory<byte> Bytes, long At) _unwritten;
 
     private StorageFailedException? _failure;
     private GroupLog? _lastGroup;
@@ -172,6 +176,7 @@ public sealed partial class WriteAheadLog : IDisposable
                 segment.File.Dispose();
             }
 
+            _direct.Dispose();
             _segments.Clear();
             _active = null;
         }

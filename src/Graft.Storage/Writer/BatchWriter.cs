@@ -186,8 +186,7 @@ public sealed class BatchWriter
         _takesOthers = _toPrepare < PreparedStep || !_log.WantsTidying;
         _isOpenToOthers = _takesOthers;
 
-        // Complete the previous batch now: the disk is busy again, and these writes were delayed only by the write
-        // call.
+        // Complete the previous batch now, because Flush will block this thread.
         NotifyDurable();
         return true;
     }

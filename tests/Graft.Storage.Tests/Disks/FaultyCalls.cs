@@ -29,6 +29,9 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     internal bool WritesTakeNothing { get; set; }
 
+    /// <summary>Whether requests for direct I/O succeed. They get ordinary handles.</summary>
+    internal bool HasDirectHandles { get; init; }
+
     public int PiecesMax { get; set; } = SystemCalls.Current.PiecesMax;
 
     public long BytesMax { get; set; } = SystemCalls.Current.BytesMax;
@@ -46,6 +49,9 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
         return result;
     }
+
+    public SafeFileHandle? TryOpenDirect(string path) =>
+        HasDirectHandles && !Open(path, SystemOpen.ReadWrite, out SafeFileHandle handle).Failed ? handle : null;
 
     public SystemResult Read(SafeFileHandle handle, byte* buffer, int length, long offset) =>
         Fault(nameof(Read)) ?? _calls.Read(handle, buffer, Math.Min(length, BytesAtOnce), offset);

@@ -17,6 +17,12 @@ internal unsafe interface ISystemCalls
     /// <summary>Opens a handle that child processes don't inherit, so that a lock can't outlive its holder.</summary>
     SystemResult Open(string path, SystemOpen how, out SafeFileHandle handle);
 
+    /// <summary>
+    /// Opens an existing file for direct I/O. Returns null unless the file system is known to support that and to keep
+    /// the page cache consistent with it, because other handles continue to read the file through the cache.
+    /// </summary>
+    SafeFileHandle? TryOpenDirect(string path) => null;
+
     /// <summary>Reads from a file. A result of zero means end of file.</summary>
     SystemResult Read(SafeFileHandle handle, byte* buffer, int length, long offset);
 

@@ -48,6 +48,10 @@ internal static unsafe partial class LibC
     internal static partial int SyncData(SafeFileHandle handle);
 
     /// <summary>Linux only.</summary>
+    [LibraryImport("libc", EntryPoint = "fstatfs", SetLastError = true)]
+    internal static partial int DescribeFileSystem(SafeFileHandle handle, long* statistics);
+
+    /// <summary>Linux only.</summary>
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     internal static partial int SyncRange(SafeFileHandle handle, long offset, long length, uint flags);
 

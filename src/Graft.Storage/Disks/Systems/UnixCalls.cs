@@ -24,7 +24,7 @@ internal abstract unsafe class UnixCalls : ISystemCalls
     private const int EROFS = 30;
 
     private const int O_RDONLY = 0;
-    private const int O_RDWR = 2;
+    private protected const int O_RDWR = 2;
 
     private const int SEEK_END = 2;
     private const int LOCK_EX = 2;
@@ -61,6 +61,8 @@ internal abstract unsafe class UnixCalls : ISystemCalls
             : new SafeFileHandle(checked((nint)opened.Value), ownsHandle: true);
         return opened;
     }
+
+    public virtual SafeFileHandle? TryOpenDirect(string path) => null;
 
     public SystemResult Read(SafeFileHandle handle, byte* buffer, int length, long offset) =>
         Result(LibC.Read(handle, buffer, (nuint)length, offset));

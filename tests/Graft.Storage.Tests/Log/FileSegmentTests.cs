@@ -1,0 +1,60 @@
+using Graft.Storage.Tests.Disks;
+using static Graft.Storage.Tests.Log.LogFixture;
+
+namespace Graft.Storage.Tests.Log;
+
+/// <summary>Tests how the log writes and reuses its segments on a real disk.</summary>
+public sealed class FileSegmentTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly FaultyCalls _calls = new() { HasDirectHandles = true };
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public void A_batch_is_written_directly_and_then_fsynced()
+    {
+        using WriteAheadLog log = Open(new FileDisk(_directory.Path, _calls));
+        log.Append(G, term: 1, first: 1, last: 1);
+        _calls.Made.Clear();
+
+        log.WriteUnflushed(Entry(1, 2));
+        Assert.Empty(_calls.Made);
+        log.Flush();
+
+        Assert.Equal([nameof(_calls.Write), nameof(_calls.Flush)], _calls.Made);
+    }
+
+    [Fact]
+    public void A_failed_direct_write_fails_the_log_and_loses_no_earlier_entry()
+    {
+        using (WriteAheadLog log = Open(new FileDisk(_directory.Path, _calls)))
+        {
+            log.Append(G, term: 1, first: 1, last: 3);
+            log.WriteUnflushed(Entry(1, 4));
+            _calls.Fail(nameof(_calls.Write), FaultyCalls.EIO);
+
+            Assert.Throws<StorageFailedException>(() => log.Flush());
+            Assert.Throws<StorageFailedException>(() => log.Flush());
+        }
+
+        using WriteAheadLog reopened = Open(new FileDisk(_directory.Path));
+        Assert.Equal(3, reopened.ReadAll(G, 1, 3).Count);
+        Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
+    }
+
+    [Fact]
+    public void Segments_that_a_compaction_retires_are_reused_instead_of_zeroing_new_ones()
+    {
+        var disk = new FileDisk(_directory.Path);
+        Assert.SkipWhen(disk.MeasureFreeBytes() < 2 * SparePool.FreeBytesMin, "The disk has too little free space.");
+        using WriteAheadLog log = Open(disk);
+        log.Append(G, term: 1, first: 1, last: 250, size: 4000);
+        log.MaintainAll();
+
+        log.Commit(Compaction(G, term: 1, index: 250));
+        log.Append(G, term: 1, first: 251, last: 251);
+
+        Assert.Equal(3 + 8, disk.ListFiles("log").Count(SparePool.IsSpare));
+    }
+}
