@@ -54,8 +54,13 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     public Task<GraftNode> StartedAsync(CancellationToken cancellation = default) => _hosted.StartedAsync(cancellation);
 
     /// <inheritdoc/>
-    public async ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default) =>
-        (await WriteAsync(command, cancellation)).Answer;
+    public async ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default)
+    {
+        // Calling WriteAsync would allocate and resume a second async method for each command.
+        byte[] bytes = _codec.WriteCommand(command);
+        GraftNode node = await _hosted.UntilUpAsync(cancellation);
+        return _codec.ReadResult(await node.Group().WriteCheckedAsync(bytes, cancellation));
+    }
 
     /// <inheritdoc/>
     public async ValueTask<WriteResult<TResult>> WriteAsync(TCommand command, CancellationToken cancellation = default)
