@@ -106,6 +106,7 @@ internal sealed class SocketPoller
     private void Run()
     {
         ExecutionContext clean = ExecutionContext.Capture()!;
+        InlineWork.AcceptWorkAfterEvents();
         Span<(uint Events, ulong Id)> ready = stackalloc (uint, ulong)[_isForClients ? EventBatchSize : 1];
         while (true)
         {
@@ -138,6 +139,8 @@ internal sealed class SocketPoller
             {
                 stream.OnEvents(events);
             }
+
+            InlineWork.RunAfterEvent();
         }
         else
         {

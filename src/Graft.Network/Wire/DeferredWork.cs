@@ -110,6 +110,7 @@ internal sealed class DeferredWork
     // also runs on this thread.
     private void Do(ILongWork work)
     {
+        InlineWork.PassOnAfterEvent();
         if (work.IsUrgent)
         {
             work.Execute();

@@ -23,6 +23,9 @@ public static class InlineWork
     [ThreadStatic]
     private static DeferredWork? _gathered;
 
+    [ThreadStatic]
+    private static AfterEventWork? _afterEvent;
+
     /// <summary>Whether the current thread is gathering work.</summary>
     public static bool IsGathering => _gathered is { IsOpen: true };
 
@@ -85,6 +88,43 @@ public static class InlineWork
         DeferredWork gathered = _gathered ??= new DeferredWork();
         gathered.IsEvent = true;
         return new Gathering(gathered);
+    }
+
+    /// <summary>
+    /// Declares that the current thread calls <see cref="RunAfterEvent"/> after each event, and so accepts work from
+    /// <see cref="TryAddAfterEvent"/>.
+    /// </summary>
+    internal static void AcceptWorkAfterEvents() => _afterEvent = new AfterEventWork();
+
+    /// <summary>
+    /// Defers work that runs application code until the current thread has finished its connection event.
+    /// </summary>
+    /// <returns>False if the thread can't take the work, in which case the caller must schedule the work.</returns>
+    internal static bool TryAddAfterEvent(IThreadPoolWorkItem work) => _afterEvent?.TryAdd(work) == true;
+
+    /// <summary>
+    /// Hands the work that <see cref="TryAddAfterEvent"/> has deferred to the thread pool. Call this before a step that
+    /// may take long.
+    /// </summary>
+    internal static void PassOnAfterEvent() => _afterEvent?.PassOn();
+
+    /// <summary>Runs the work that <see cref="TryAddAfterEvent"/> has deferred.</summary>
+    internal static void RunAfterEvent() => _afterEvent?.Run();
+
+    /// <summary>
+    /// Like <see cref="Gather"/>, for the last step of work that was passed to <see cref="TryAddAfterEvent"/>. If that
+    /// work was accepted, no caller is waiting for this thread, so the thread also runs <see cref="ILongWork"/>.
+    /// </summary>
+    internal static Gathering GatherAfterEvent()
+    {
+        if (_afterEvent?.TryLeave() != true)
+        {
+            return Gather();
+        }
+
+        Gathering scope = ServeEvent();
+        _gathered!.IsOpen = true;
+        return scope;
     }
 
     /// <summary>Returns whether the current thread has gathered the given work item.</summary>

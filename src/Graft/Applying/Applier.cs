@@ -253,6 +253,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 continue;
             }
 
+            // The callers of the entries that were just applied must not wait for the next request.
+            InlineWork.PassOnAfterEvent();
             object? request = null;
             try
             {

@@ -65,6 +65,19 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
     /// <summary>Completes the writes whose indexes were applied.</summary>
     internal void Decide(ApplyWork work)
     {
+        try
+        {
+            DecideAll(work);
+        }
+        finally
+        {
+            // Even if the turn fails: nothing else knows of the writes that have been completed.
+            intake.ResumeCallers(work);
+        }
+    }
+
+    private void DecideAll(ApplyWork work)
+    {
         foreach (EntryOutcome outcome in work.Outcomes)
         {
             while (_undecided.TryPeek(out PendingWrite? write) && write.Entry.Index <= outcome.Entry.Index)
@@ -133,7 +146,7 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
         {
             // An entry with effects may carry only a summary of the result.
             bool isExecuted = outcome.Fate == EffectsFate.Applied && write.Entry == outcome.Entry;
-            write.TryComplete(new WriteResult(outcome.Index, isExecuted ? write.Result : outcome.Answer));
+            intake.Complete(write, new WriteResult(outcome.Index, isExecuted ? write.Result : outcome.Answer));
         }
         else
         {

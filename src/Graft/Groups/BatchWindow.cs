@@ -10,14 +10,20 @@ namespace Graft;
 /// The overhead of a batch on each node is about that of a hundred entries, and while one batch is being fsynced the
 /// next would wait for the disks anyway. So writes accumulate meanwhile, like packets under Nagle's algorithm (RFC
 /// 896). If commits are slow because the nodes are far apart, the next batch is sent as soon as one node has stored the
-/// previous batch.
+/// previous batch. If most callers of a small batch are about to write again (see <see cref="CallerResumer"/>), the
+/// next batch also waits for their writes. Otherwise the callers would split into two sets that take turns.
 /// </remarks>
 internal sealed class BatchWindow(RaftCore core)
 {
     private static readonly TimeSpan ShortCommit = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(5);
 
+    // Larger batches gain more from overlapping with each other than from growing.
+    private const int AwaitedWritesMax = 128;
+
     private LogIndex _last;
+    private volatile bool _awaitsCallers;
+    private TimeSpan _applyTime;
     private volatile bool _isBusy;
     private volatile bool _isCommitNear = true;
     private volatile bool _isExecutionEndingSoon;
@@ -37,12 +43,12 @@ internal sealed class BatchWindow(RaftCore core)
     /// <summary>Whether the next batch may be sent.</summary>
     internal bool IsOpen(Instant now)
     {
-        if (_isBusy && now >= OpensAt)
+        if (_isBusy && (now >= OpensAt || (!_awaitsCallers && core.CommitIndex >= _last)))
         {
             _isBusy = false;
         }
 
-        return !_isBusy || core.CommitIndex >= _last || (!_isCommitNear && core.IsNewestStored);
+        return !_isBusy || (!_isCommitNear && !_awaitsCallers && core.IsNewestStored);
     }
 
     /// <summary>Whether a batch is in flight. Thread-safe.</summary>
@@ -63,8 +69,15 @@ internal sealed class BatchWindow(RaftCore core)
     internal bool IsTurnExpectedSoon => IsCommitExpectedSoon || _isExecutionEndingSoon;
 
     /// <summary>Records that a batch was proposed.</summary>
-    internal void Begin(LogIndex last, Instant now)
+    /// <param name="last">The index of the batch's last entry.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="writes">The number of writes in the batch.</param>
+    /// <param name="prompt">The number of those writes that have a prompt caller.</param>
+    internal void Begin(LogIndex last, Instant now, int writes = 0, int prompt = 0)
     {
+        // Waiting for a slow state machine would leave the disks idle.
+        _awaitsCallers =
+            prompt * 2 > writes && writes <= AwaitedWritesMax && _isCommitNear && _applyTime * 2 <= _commitTime;
         (_last, ProposedAt, _isBusy) = (last, now, true);
         if (_timed == LogIndex.Zero)
         {
@@ -84,9 +97,25 @@ internal sealed class BatchWindow(RaftCore core)
             _timed = LogIndex.Zero;
         }
 
-        if (commit >= _last)
+        if (commit >= _last && !_awaitsCallers)
         {
             _isBusy = false;
+        }
+    }
+
+    /// <summary>Records how long the state machine took to apply the writes of prompt callers.</summary>
+    internal void RecordApply(TimeSpan taken) =>
+        _applyTime = ((_applyTime * 7) + (taken < MaxDelay ? taken : MaxDelay)) / 8;
+
+    /// <summary>Records that the callers have had their chance to write again. Thread-safe.</summary>
+    internal void StopAwaitingCallers() => _awaitsCallers = false;
+
+    /// <summary>Records that entries were applied, and that no prompt caller is waiting for them.</summary>
+    internal void StopAwaitingCallers(LogIndex applied)
+    {
+        if (applied >= _last)
+        {
+            _awaitsCallers = false;
         }
     }
 }

@@ -15,6 +15,9 @@ internal sealed record GroupServices
 
     internal required DeadlineQueue Deadlines { get; init; }
 
+    /// <summary>Resumes the callers of completed writes. Null if the scheduler or the clock is simulated.</summary>
+    internal CallerResumer? Resumer { get; init; }
+
     /// <summary>The log, for reading only. Writes go through <see cref="Queue"/>.</summary>
     internal required WriteAheadLog Log { get; init; }
 

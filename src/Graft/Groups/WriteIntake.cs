@@ -6,7 +6,7 @@ namespace Graft;
 /// <summary>
 /// Accepts commands for a group's log from any thread, and limits their total size until they are appended.
 /// </summary>
-internal sealed class WriteIntake
+internal sealed class WriteIntake : IResumingGroup
 {
     /// <summary>The retry delay suggested to a caller that was rejected because of overload.</summary>
     internal static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
@@ -21,6 +21,7 @@ internal sealed class WriteIntake
     // Null if the state machine accepts arbitrary bytes.
     private readonly ICommandGate? _commands;
     private readonly PendingWritePool _pool = new();
+    private readonly List<PendingWrite> _prompt = [];
     private long _queuedBytes;
     private bool _isDraining;
 
@@ -50,6 +51,8 @@ internal sealed class WriteIntake
     /// Whether writes have arrived since the last turn began, and nothing else will trigger the next turn.
     /// </summary>
     internal bool WantsTurn => !_window.IsTurnExpectedSoon && _inbox.HasWrites;
+
+    bool IResumingGroup.IsWaitingForResumer { get; set; }
 
     /// <summary>Accepts a command for the log.</summary>
     /// <remarks>
@@ -94,26 +97,62 @@ internal sealed class WriteIntake
 
         TimeSpan timeout = options.Timeout > TimeSpan.Zero ? options.Timeout : _settings.DefaultTimeout;
         PendingWrite write = _pool.Rent();
-        write.Begin(form, command, options, _services.Clock.Now + timeout, hops);
+        Instant now = _services.Clock.Now;
+        write.Begin(form, command, options, now + timeout, hops);
         write.NeedsValidation =
             form == WriteForm.Command && _commands is not (null or IMarkingGate) && _view.Now.Role != Role.Leader;
         _meters.Begin(write);
         ValueTask<WriteResult> task = write.Task;
         write.ListenTo(cancellation);
-        if (_window.IsTurnExpectedSoon)
+        Offer(write, now);
+        return task;
+    }
+
+    private void Offer(PendingWrite write, Instant now)
+    {
+        CallerResumer? resumer = _services.Resumer;
+        if (!TryEnqueue(write) || resumer?.TryCollect(write, this, now) == true || !NeedsTurn())
         {
-            Enter(write);
-        }
-        else
-        {
-            // No turn is due and the caller's thread would only wait, so run the group's turn on this thread.
-            using (InlineWork.Gather())
-            {
-                Enter(write);
-            }
+            return;
         }
 
-        return task;
+        // No turn is due and the caller's thread would only wait, so run the group's turn on this thread.
+        using (InlineWork.Gather())
+        {
+            _inbox.Schedule();
+        }
+
+        resumer?.ExcludeSubmission(now);
+    }
+
+    /// <summary>Completes a write whose entry was applied. Must be followed by <see cref="ResumeCallers"/>.</summary>
+    internal void Complete(PendingWrite write, in WriteResult result)
+    {
+        if (write.CompleteThrough(_services.Resumer, result))
+        {
+            _prompt.Add(write);
+        }
+    }
+
+    /// <summary>Resumes the prompt callers of the writes that were completed.</summary>
+    /// <param name="work">The applied entries.</param>
+    internal void ResumeCallers(ApplyWork work)
+    {
+        if (_prompt.Count == 0)
+        {
+            _window.StopAwaitingCallers(work.Last);
+            return;
+        }
+
+        _window.RecordApply(_services.Clock.Now - _services.Clock.At(work.BegunAt));
+        _services.Resumer!.ResumeTogether(_prompt, this);
+        _prompt.Clear();
+    }
+
+    void IResumingGroup.EndResuming()
+    {
+        _window.StopAwaitingCallers();
+        _inbox.Schedule();
     }
 
     /// <summary>Submits an internal write without waiting for the result.</summary>
@@ -185,25 +224,30 @@ internal sealed class WriteIntake
     internal void Resubmit(PendingWrite write, in WriteOptions options, bool isInDoubt)
     {
         (write.Options, write.IsInDoubt) = (options, isInDoubt);
-        Enter(write);
+        if (TryEnqueue(write) && NeedsTurn())
+        {
+            _inbox.Schedule();
+        }
     }
 
-    private void Enter(PendingWrite write)
+    private bool TryEnqueue(PendingWrite write)
     {
         if (_inbox.TryAddQuietly(write) is { } ended)
         {
             Refuse(write, new RejectedException(RejectReason.Stopping, ended));
-            return;
+            return false;
         }
 
+        return true;
+    }
+
+    private bool NeedsTurn()
+    {
         // While a batch is in flight, committing that batch triggers the next turn. With the barrier, either we see
         // that the batch has finished, or the turn that finishes the batch (which clears the flag first) sees this
         // write.
         Interlocked.MemoryBarrier();
-        if (!_window.IsTurnExpectedSoon)
-        {
-            _inbox.Schedule();
-        }
+        return !_window.IsTurnExpectedSoon;
     }
 
     /// <summary>Stops accepting writes from local callers.</summary>

@@ -222,7 +222,7 @@ internal sealed class WriteProposer
     {
         _proposed.Clear();
         _sizes.Clear();
-        int bytes = 0;
+        (int bytes, int prompt) = (0, 0);
         foreach (PendingWrite write in writes)
         {
             if (write.IsEnded)
@@ -238,6 +238,7 @@ internal sealed class WriteProposer
                 _proposed.Add(write);
                 _sizes.Add(write.Size);
                 bytes += write.Size;
+                prompt += write.HasPromptCaller ? 1 : 0;
             }
         }
 
@@ -259,7 +260,7 @@ internal sealed class WriteProposer
         Proposal proposal = _core.Propose(CollectionsMarshal.AsSpan(_sizes), now);
         if (proposal.IsAppended)
         {
-            _window.Begin(proposal.Last.Index, now);
+            _window.Begin(proposal.Last.Index, now, _proposed.Count, prompt);
             Append(proposal.First, bytes, now);
         }
         else

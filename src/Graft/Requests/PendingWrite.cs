@@ -22,7 +22,11 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     private int _isEnded;
     private int _holders;
     private bool _isServed;
+
+    // Whether the caller is awaiting the write, and may resume on any thread.
+    private bool _isAwaitedAnywhere;
     private WriteResult _result;
+    private CallerResumer? _resumer;
 
     internal PendingWrite(PendingWritePool pool) => _pool = pool;
 
@@ -75,6 +79,11 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     /// <summary>The write's trace activity, or null without a listener.</summary>
     internal Activity? Trace { get; set; }
 
+    /// <summary>How consistently the caller has been writing in a loop (see <see cref="CallerResumer"/>).</summary>
+    internal int LoopScore { get; set; }
+
+    internal bool HasPromptCaller => LoopScore >= CallerResumer.PromptScore;
+
     internal bool IsEnded => Volatile.Read(ref _isEnded) != 0;
 
     internal int Size => EntryEnvelope.SizeOf(Form, Options.Session != 0, Command.Length);
@@ -93,7 +102,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     {
         (Form, Command, Options, Deadline, Hops, Entry) = (form, command, options, deadline, hops, default);
         (IsInDoubt, _isEnded, _holders) = (false, 0, 2);
-        (Meters, Trace, AppendedAt) = (null, null, 0);
+        (Meters, Trace, AppendedAt, LoopScore, _resumer, _isAwaitedAnywhere) = (null, null, 0, 0, null, false);
 
         // When called while a connection's requests are being read, the continuation is our own short code and may run
         // inline.
@@ -137,12 +146,11 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal bool TryComplete(in WriteResult result)
     {
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0)
+        if (!TryEnd(null))
         {
             return false;
         }
 
-        Meters?.End(this, null);
         if (_isServed && InlineWork.IsGathering)
         {
             _result = result;
@@ -156,7 +164,45 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         return true;
     }
 
+    /// <summary>Completes the write, and leaves the caller's continuation to a resumer.</summary>
+    /// <returns>Whether the caller is prompt, and so is left for <see cref="CallerResumer.ResumeTogether"/>.</returns>
+    internal bool CompleteThrough(CallerResumer? resumer, in WriteResult result)
+    {
+        if (resumer is null || _isServed || !_isAwaitedAnywhere)
+        {
+            TryComplete(result);
+            return false;
+        }
+
+        if (!TryEnd(null))
+        {
+            return false;
+        }
+
+        (_result, _resumer) = (result, resumer);
+        bool isPrompt = HasPromptCaller;
+        if (!isPrompt)
+        {
+            resumer.ResumeAlone(this);
+        }
+
+        return isPrompt;
+    }
+
     void IThreadPoolWorkItem.Execute()
+    {
+        if (_resumer is { } resumer)
+        {
+            resumer.Resume(this);
+        }
+        else
+        {
+            ResumeHere();
+        }
+    }
+
+    /// <summary>Runs the caller's continuation on the current thread.</summary>
+    internal void ResumeHere()
     {
         _source.RunContinuationsAsynchronously = false;
         _source.SetResult(_result);
@@ -164,13 +210,23 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal bool TryFail(Exception failure)
     {
+        if (!TryEnd(failure))
+        {
+            return false;
+        }
+
+        _source.SetException(failure);
+        return true;
+    }
+
+    private bool TryEnd(Exception? failure)
+    {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0)
         {
             return false;
         }
 
         Meters?.End(this, failure);
-        _source.SetException(failure);
         return true;
     }
 
@@ -179,7 +235,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     {
         if (Interlocked.Decrement(ref _holders) == 0)
         {
-            (Command, Result) = (default, default);
+            (Command, Result, _result) = (default, default, default);
             _source.Reset();
             _pool.Return(this);
         }
@@ -187,6 +243,12 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     WriteResult IValueTaskSource<WriteResult>.GetResult(short token)
     {
+        // Asking too early throws, and must not release an instance that is still to be completed.
+        if (_source.GetStatus(token) == ValueTaskSourceStatus.Pending)
+        {
+            return _source.GetResult(token);
+        }
+
         _cancellation.Dispose();
         _cancellation = default;
         try
@@ -206,5 +268,11 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         object? state,
         short token,
         ValueTaskSourceOnCompletedFlags flags
-    ) => _source.OnCompleted(continuation, state, token, flags);
+    )
+    {
+        _isAwaitedAnywhere =
+            (flags & ValueTaskSourceOnCompletedFlags.UseSchedulingContext) == 0
+            || (SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default);
+        _source.OnCompleted(continuation, state, token, flags);
+    }
 }

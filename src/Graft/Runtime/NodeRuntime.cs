@@ -270,6 +270,10 @@ internal sealed partial class NodeRuntime : INodeFailure
             Names = Names,
             Clock = Clock,
             Deadlines = deadlines,
+            Resumer =
+                Scheduler.IsSimulated || Clock.Time is not SuspendAwareTime
+                    ? null
+                    : new CallerResumer(deadlines, NodeScheduler.PostContinuation),
             Rest = new QuiescedPeerMonitor(Scheduler, this, Clock, deadlines, peers),
             Log = _log,
             Queue = Scheduler.IsSimulated
@@ -462,6 +466,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         }
 
         await StopGroupsAsync();
+        services.Resumer?.StopWaiting();
         services.Deadlines.Dispose();
         services.Lane.Dispose();
         services.SnapshotLane.Dispose();

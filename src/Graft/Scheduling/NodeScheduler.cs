@@ -38,6 +38,10 @@ internal sealed class NodeScheduler(SynchronizationContext? context)
         }
     }
 
+    /// <summary>Queues a caller's continuation to the thread pool, in the same way as a completed task does.</summary>
+    internal static void PostContinuation(IThreadPoolWorkItem work) =>
+        ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: true);
+
     /// <summary>
     /// Like <see cref="Post"/>, for a turn that never blocks. A thread that is collecting inline work
     /// (<see cref="InlineWork"/>) runs the turn itself. Otherwise one of the node's own threads does, because the

@@ -1,0 +1,75 @@
+namespace Graft.Network;
+
+/// <summary>
+/// A work item that a <see cref="SocketPoller"/> thread runs once it has finished an event, instead of waking a thread
+/// of the pool. See <see cref="InlineWork.TryAddAfterEvent"/>.
+/// </summary>
+internal sealed class AfterEventWork
+{
+    // The work runs application code, which may block. Most poller threads must stay available for heartbeats.
+    private const int ThreadsMax = 4;
+
+    private static int _threads;
+
+    private readonly ExecutionContext _clean = ExecutionContext.Capture()!;
+    private IThreadPoolWorkItem? _next;
+    private bool _isRunning;
+
+    internal bool TryAdd(IThreadPoolWorkItem work)
+    {
+        // While the application's code is running, nothing guarantees that this thread returns soon.
+        if (_next is not null || _isRunning)
+        {
+            return false;
+        }
+
+        if (Interlocked.Increment(ref _threads) > ThreadsMax)
+        {
+            Interlocked.Decrement(ref _threads);
+            return false;
+        }
+
+        _next = work;
+        return true;
+    }
+
+    /// <summary>Hands the waiting work item, if any, to the thread pool.</summary>
+    internal void PassOn()
+    {
+        if (_next is { } work)
+        {
+            _next = null;
+            Interlocked.Decrement(ref _threads);
+#pragma warning disable RS0030 // Simulated code never runs on a poller thread.
+            ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+#pragma warning restore RS0030
+        }
+    }
+
+    internal void Run()
+    {
+        while (_next is { } work)
+        {
+            // The event may have run application code that left a context on this thread.
+            ExecutionContext.Restore(_clean);
+            SynchronizationContext.SetSynchronizationContext(null);
+            (_next, _isRunning) = (null, true);
+            work.Execute();
+            TryLeave();
+        }
+    }
+
+    /// <summary>Records that the running work item has finished with the application's code.</summary>
+    /// <returns>False if the thread isn't running such a work item.</returns>
+    internal bool TryLeave()
+    {
+        if (!_isRunning)
+        {
+            return false;
+        }
+
+        _isRunning = false;
+        Interlocked.Decrement(ref _threads);
+        return true;
+    }
+}
