@@ -77,7 +77,7 @@ internal static class FailureMap
                             is RejectReason.DiskFull
                                 or RejectReason.Superseded
                                 or RejectReason.TransferFailed,
-                    Hints = [status],
+                    Hints = [NodeErrorText.NeedsDatabaseName(rejected) ? "choose one with --database NAME" : status],
                 };
             case ReadFailedException { Reason: RejectReason.Superseded } lost:
                 return new Failure(FailureCode.Refused, "the write that this read depends on was lost")

@@ -1,4 +1,5 @@
 using Graft.Network;
+using Graft.Programs;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -18,6 +19,14 @@ internal static class NodeErrorText
         && (
             rejected.Message.Contains(StableText.UnknownFormat, StringComparison.Ordinal)
             || rejected.Message.Contains(StableText.UnknownMethod, StringComparison.Ordinal)
+        );
+
+    /// <summary>Whether a read names none of the databases of a <c>graft run</c> application, or several.</summary>
+    internal static bool NeedsDatabaseName(RejectedException rejected) =>
+        rejected.Reason == RejectReason.Malformed
+        && (
+            rejected.Message.Contains(DatabaseNames.Specify, StringComparison.Ordinal)
+            || rejected.Message.Contains(DatabaseNames.Available, StringComparison.Ordinal)
         );
 
     /// <summary>

@@ -6,6 +6,12 @@ internal static class DatabaseNames
     /// <inheritdoc cref="Server.OwnDatabase.Name"/>
     internal const string Own = Server.OwnDatabase.Name;
 
+    /// <summary>Precedes the list in the error for an unknown name. The CLI matches this text.</summary>
+    internal const string Available = "; available databases: ";
+
+    /// <summary>Precedes the list in the error for a missing or ambiguous name. The CLI matches this text.</summary>
+    internal const string Specify = "; specify one of them: ";
+
     private const int ListedMax = 20;
 
     /// <summary>Finds a database by its path in the replicated tree, or by a file name that is unique.</summary>
@@ -22,9 +28,9 @@ internal static class DatabaseNames
         error =
             matches.Length == 1 ? ""
             : known.Count == 0 ? "the application has not written to a database yet"
-            : matches.Length == 0 ? $"database '{name}' not found; available databases: {List(known)}"
-            : name is null ? $"the application has {known.Count} databases; specify one of them: {List(known)}"
-            : $"{matches.Length} databases are named '{name}'; specify one of them: {List(matches)}";
+            : matches.Length == 0 ? $"database '{name}' not found{Available}{List(known)}"
+            : name is null ? $"the application has {known.Count} databases{Specify}{List(known)}"
+            : $"{matches.Length} databases are named '{name}'{Specify}{List(matches)}";
         return matches is [var only] ? only : null;
     }
 

@@ -118,7 +118,25 @@ public sealed class ApplicationQueryTests
             StringComparison.Ordinal
         );
         Assert.Contains("available databases: data/cart.db, shop.db", unknown.Talk, StringComparison.Ordinal);
+        Assert.Contains("--database NAME", unknown.Talk, StringComparison.Ordinal);
         await node.RunAsync(FailureCode.Error, "backup", node.PathOf("copy.db"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_query_of_an_application_with_two_databases_is_told_to_name_one()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("data");
+        string first = node.WriteDatabase("in/data/a.db", Shop);
+        string second = node.WriteDatabase("in/data/b.db", Shop);
+        await node.RestoreAsync(node.PathOf("in"));
+        await node.RestoreAsync(first, "--database", "data/a.db");
+        await node.RestoreAsync(second, "--database", "data/b.db");
+
+        TestTerminal refused = await node.RunAsync(FailureCode.Refused, "query", "SELECT n FROM t");
+
+        Assert.Contains("--database NAME", refused.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("graft status", refused.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
