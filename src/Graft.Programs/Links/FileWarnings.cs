@@ -15,28 +15,38 @@ internal sealed class FileWarnings(ILogger logger)
     private readonly Lock _gate = new();
     private readonly HashSet<(Finding Kind, string Subject)> _all = [];
 
+    /// <summary>Returns whether a path is known not to exist.</summary>
+    internal Func<string, bool> IsGone { get; init; } = IsMissing;
+
     /// <summary>Returns all notices, one per line. The unreplicated directories share the last line.</summary>
+    /// <remarks>
+    /// Paths that no longer exist are omitted but not forgotten, because the supervisor reports each only once per run.
+    /// </remarks>
     public override string ToString()
     {
+        List<(Finding Kind, string Subject)> current;
         lock (_gate)
         {
-            IEnumerable<string> lines = _all.Where(static each => each.Kind != Finding.OtherFolder)
-                .OrderBy(static each => each.Kind)
-                .ThenBy(static each => each.Subject, StringComparer.Ordinal)
-                .Select(static each => Describe(each.Kind, each.Subject));
-            string directories = ListDirectories();
-            return string.Join(
-                '\n',
-                directories.Length == 0 ? lines : lines.Append(Describe(Finding.OtherFolder, directories))
-            );
+            current = [.. _all];
         }
+
+        current.RemoveAll(each => each.Kind is Finding.OtherFolder or Finding.OtherDatabase && IsGone(each.Subject));
+        IEnumerable<string> lines = current
+            .Where(static each => each.Kind != Finding.OtherFolder)
+            .OrderBy(static each => each.Kind)
+            .ThenBy(static each => each.Subject, StringComparer.Ordinal)
+            .Select(static each => Describe(each.Kind, each.Subject));
+        string directories = ListDirectories(current);
+        return string.Join(
+            '\n',
+            directories.Length == 0 ? lines : lines.Append(Describe(Finding.OtherFolder, directories))
+        );
     }
 
     /// <summary>Records a finding from the supervisor (docs/internals/supervisor.md).</summary>
     internal void Add(int kind, string subject)
     {
         var finding = (Finding)kind;
-        subject = subject.ReplaceLineEndings(" ");
         lock (_gate)
         {
             if (_all.Count >= CountMax || !_all.Add((finding, subject)))
@@ -55,8 +65,24 @@ internal sealed class FileWarnings(ILogger logger)
         }
     }
 
+    // A name that isn't valid UTF-8 has lost bytes in decoding, and can't be looked up.
+    private static bool IsMissing(string path)
+    {
+        try
+        {
+            _ = File.GetAttributes(path);
+            return false;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure is FileNotFoundException or DirectoryNotFoundException
+                && !path.Contains('\uFFFD', StringComparison.Ordinal);
+        }
+    }
+
     private static string Describe(Finding kind, string subject)
     {
+        subject = subject.ReplaceLineEndings(" ");
         string[] parts = subject.Split(' ', 3);
         return kind switch
         {
@@ -73,11 +99,12 @@ internal sealed class FileWarnings(ILogger logger)
     }
 
     // Prefers the paths that differ early from their neighbors, so that a tree such as cache/3f/a2 hides no other.
-    private string ListDirectories()
+    private static string ListDirectories(List<(Finding Kind, string Subject)> findings)
     {
         string[] all =
         [
-            .. _all.Where(static each => each.Kind == Finding.OtherFolder)
+            .. findings
+                .Where(static each => each.Kind == Finding.OtherFolder)
                 .Select(static each => each.Subject)
                 .Order(StringComparer.Ordinal),
         ];
