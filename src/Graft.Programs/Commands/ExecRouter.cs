@@ -53,6 +53,21 @@ internal sealed class ExecRouter(
         }
     }
 
+    /// <summary>Keeps a command that was started on all machines at once from running on one after another.</summary>
+    /// <param name="others">The other machines' reports.</param>
+    /// <param name="waited">The time since the command arrived.</param>
+    /// <exception cref="IOException">A maintenance run has begun on another machine within that time.</exception>
+    internal static void RefuseIfPreceded(MachineFiles[] others, TimeSpan waited)
+    {
+        if (Array.Find(others, each => each.Vitals?.ProgramMaintainedAgo < waited) is { } first)
+        {
+            throw new IOException(
+                $"A restore or another command started on {first.Address} while this one was waiting. "
+                    + "Try again if this one is still needed."
+            );
+        }
+    }
+
     // A user who gives up must not cause a takeover later.
     private static async Task WatchCallerAsync(Socket caller, CancellationTokenSource abandoned)
     {
@@ -123,18 +138,10 @@ internal sealed class ExecRouter(
             await Task.Delay(PollInterval, cancellation);
         }
 
-        // A command that was started on all machines at once must not run on one after another.
         async Task RefuseIfPrecededAsync(CancellationToken token)
         {
             TimeSpan waited = TimeProvider.System.GetElapsedTime(began);
-            MachineFiles[] others = await machines.AskOthersAsync(token);
-            if (Array.Find(others, each => each.Vitals?.ProgramMaintainedAgo < waited) is { } first)
-            {
-                throw new IOException(
-                    $"A restore or another command started on {first.Address} while this one was waiting. "
-                        + "Try again if this one is still needed."
-                );
-            }
+            RefuseIfPreceded(await machines.AskOthersAsync(token), waited);
         }
     }
 
