@@ -239,11 +239,13 @@ internal sealed class TreeState
             View.FindNearest(path.Parent, out missing);
         }
 
+        TreeNode? file = View.Find(path) is { Kind: TreeEntryKind.File } found ? found : null;
         return Put(
             path,
             new TreeNode(AllocateId(), TreeEntryKind.Database)
             {
-                Attributes = View.Find(path) is { Kind: TreeEntryKind.File } file ? file.Attributes : default,
+                Attributes = file?.Attributes ?? default,
+                IsIncomplete = file?.IsIncomplete == true,
                 Version = version,
                 StoreFile = _databaseFiles.Allocate(),
             }

@@ -204,7 +204,7 @@ internal sealed class RestoreApi(
             options.Databases.Any(database => database.Name == name) ? TreeEntryKind.Database
             : !item.Path.IsRoot ? item.Kind
             : options.Roots.Any(root => root.Name == name) ? TreeEntryKind.Directory
-            : data.Machine.Tree.TryFind(item.Path, out TreeEntry dropped) ? dropped.Kind
+            : data.Machine.Tree.TryFind(item.Path, out TreeEntry dropped) ? TreeRestore.KindOf(item.Path, dropped)
             : null;
 
         // An import sends a database in a directory as an ordinary file, until the application opens it.

@@ -22,6 +22,10 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
 
     private ITreeReader Tree => machine.Tree;
 
+    /// <summary>Returns the kind that an entry has in a backup. A root that is a file stands for a database.</summary>
+    internal static TreeEntryKind KindOf(TreePath path, in TreeEntry entry) =>
+        path.IsRoot && entry.Kind == TreeEntryKind.File ? TreeEntryKind.Database : entry.Kind;
+
     /// <summary>Replaces one database in a single transaction.</summary>
     /// <exception cref="IOException">The cluster rejected the transaction, or its outcome is unknown.</exception>
     internal async Task ReplaceDatabaseAsync(TreeItem item)
@@ -98,7 +102,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         var pending = new Stack<TreePath>(kinds.Keys.Where(static path => path.IsRoot));
         while (pending.TryPop(out TreePath path))
         {
-            if (Tree.TryFind(path, out TreeEntry entry) && entry.Kind != kinds.GetValueOrDefault(path))
+            if (Tree.TryFind(path, out TreeEntry entry) && KindOf(path, entry) != kinds.GetValueOrDefault(path))
             {
                 TreePath deleted = path;
                 await AddAsync(batch => batch.TryAddDelete(deleted));
@@ -142,6 +146,12 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
             else if (kind == TreeEntryKind.Directory)
             {
                 await AddAsync(batch => batch.TryAddDirectory(root, default, isIncomplete));
+            }
+            else
+            {
+                // A batch can't create a database, so an empty file has the mark until a transaction replaces it.
+                await AddAsync(batch => batch.TryAddPublish(root, default, 0, 0, 0));
+                await AddAsync(batch => batch.TryAddIncomplete(root, isIncomplete));
             }
         }
     }

@@ -204,14 +204,18 @@ public sealed class ApplicationRestoreTests
         Assert.Equal("data/file=new keys/key=old", Files(node));
     }
 
-    [Fact]
+    [Theory]
     [Trait("Tier", "All")]
-    public async Task An_interrupted_restore_is_not_finished_without_its_database()
+    [InlineData(true, 2)]
+    [InlineData(false, 2)]
+    [InlineData(false, 4)]
+    public async Task An_interrupted_restore_is_not_finished_without_its_database(bool isInCluster, int entries)
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "data");
-        await RestoreShopAsync(node);
+        await (isInCluster ? RestoreShopAsync(node) : Task.CompletedTask);
+        node.WriteFile("in/data/file", "new");
         node.WriteDatabase("in/shop.db", "CREATE TABLE t AS SELECT 7 n");
-        node.InterruptsAfter = 2;
+        node.InterruptsAfter = entries;
         await node.RunAsync(FailureCode.UnknownOutcome, "restore", node.PathOf("in"), "--yes", "--no-safety-copy");
 
         TestTerminal refused = await node.RunAsync(
