@@ -245,10 +245,12 @@ internal sealed class ProgramCalls
 
     private void Truncate(in Notification call, int descriptor)
     {
-        if (
-            ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
-            && !(_databases.TryFind(file.Identity, out int found, out _) && _databases.IsPromoted(found))
-        )
+        int database = 0;
+        FileRole role = default;
+        bool isVisible = ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file);
+        bool isPromoted =
+            isVisible && _databases.TryFind(file.Identity, out database, out role) && _databases.IsPromoted(database);
+        if (isVisible && !isPromoted)
         {
             _files.OnTruncate(call.Process, descriptor, file);
         }
@@ -258,7 +260,7 @@ internal sealed class ProgramCalls
         {
             _listener.Finish(call.Id, Linux.Invalid);
         }
-        else if (TryFind(call, descriptor, out int database, out FileRole role))
+        else if (isPromoted || TryFind(call, descriptor, out database, out role))
         {
             // SQLite empties a main file only in a rollback. libuv's uv__fs_copyfile and .NET's FileMode.Create
             // truncate after the open, instead of passing O_TRUNC.

@@ -57,7 +57,8 @@ internal sealed class MainFile
     internal int Write(long offset, ReadOnlySpan<byte> bytes) => Restamp(_files.Write(FileRole.Main, offset, bytes));
 
     /// <inheritdoc cref="IDatabaseFiles.Truncate"/>
-    internal int Truncate(long length) => Restamp(_files.Truncate(FileRole.Main, length));
+    /// <remarks>Each complete checkpoint ends with a truncation, which rarely changes the length.</remarks>
+    internal int Truncate(long length) => length == _stamp.Length ? 0 : Restamp(_files.Truncate(FileRole.Main, length));
 
     private int Restamp(int error)
     {
