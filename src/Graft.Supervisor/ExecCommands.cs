@@ -73,15 +73,15 @@ internal sealed class ExecCommands(
             return new ExecReply(ExecOutcome.NotStarted, command.ExitCode, failure);
         }
 
-        string? refused = null;
-        if (command.ExitCode != 0 || (databases.TrySendAll(out refused) && entry.AreFilesReplicated == true))
+        string? problem = null;
+        if (command.ExitCode != 0 || (databases.TrySendAll(out problem) && entry.AreFilesReplicated == true))
         {
             return new ExecReply(ExecOutcome.Ended, command.ExitCode, "");
         }
 
-        if (refused is not null || entry.AreFilesReplicated == false)
+        if (problem is not null || entry.AreFilesReplicated == false)
         {
-            return Unreplicated($"{refused ?? "a file"} could not be replicated. The node's log has the reason");
+            return Unreplicated(problem ?? "a file could not be replicated. The node's log has the reason");
         }
 
         if (isLast)

@@ -184,6 +184,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _commands.Decide(message.Number, isYes);
                     SchedulePoll();
                     break;
+                case NodeMessage.PartHandled:
+                    _node.OnPartHandled();
+                    _databases.Send();
+                    break;
                 case NodeMessage.Rules:
                     _databases.SetRules((int)message.Number);
                     break;

@@ -23,11 +23,10 @@ internal sealed class CommitQueue(
     IRunControl control
 )
 {
-    // The number of parts of a large commit that may be queued. Each has up to 2 MiB.
-    private const int WaitingMax = 2;
-
-    private readonly Channel<ReceivedSupervisorMessage> _waiting = Channel.CreateBounded<ReceivedSupervisorMessage>(
-        new BoundedChannelOptions(WaitingMax)
+    // PagesMessage.Window limits the length. Adding must never wait, because the commit at the head of the queue may be
+    // waiting for a hint that follows on the same connection.
+    private readonly Channel<ReceivedSupervisorMessage> _waiting = Channel.CreateUnbounded<ReceivedSupervisorMessage>(
+        new UnboundedChannelOptions
         {
             SingleReader = true,
             SingleWriter = true,
@@ -55,16 +54,18 @@ internal sealed class CommitQueue(
     /// <summary>Called with the reason when a commit is rejected.</summary>
     internal Action<string>? Refused { get; init; }
 
-    /// <summary>Queues the next message for this database, waiting while the queue is full.</summary>
-    internal ValueTask AddAsync(ReceivedSupervisorMessage message) => _waiting.Writer.WriteAsync(message);
+    /// <summary>Queues the next message for this database.</summary>
+    internal void Add(ReceivedSupervisorMessage message) => _waiting.Writer.TryWrite(message);
 
     /// <summary>Marks the end of the messages.</summary>
     internal void End() => _waiting.Writer.TryComplete();
 
     /// <summary>Sends commits until <see cref="End"/> is called.</summary>
+    /// <param name="predecessors">Completes when the queues that were replaced have handled their messages.</param>
     /// <param name="ended">Canceled when the supervisor has exited.</param>
-    internal async Task RunAsync(CancellationToken ended)
+    internal async Task RunAsync(Task predecessors, CancellationToken ended)
     {
+        await predecessors;
         bool isOver = false;
         await foreach (ReceivedSupervisorMessage message in _waiting.Reader.ReadAllAsync(CancellationToken.None))
         {
@@ -95,6 +96,10 @@ internal sealed class CommitQueue(
                 if (isOver)
                 {
                     link.Kill();
+                }
+                else if (PagesMessage.NeedsAcknowledgment(message.Header))
+                {
+                    link.AcknowledgePart();
                 }
             }
         }

@@ -24,7 +24,10 @@ internal sealed class CommitRouter(
     // The supervisor reuses the position of a database that the application has deleted.
     private readonly (CommitQueue Queue, Task Running)?[] _queues = new (CommitQueue, Task)?[byte.MaxValue + 1];
 
-    /// <summary>Returns whether <see cref="AddAsync"/> handles messages of this kind.</summary>
+    // Completes when all queues that were replaced have ended. A new queue may be for one of their databases.
+    private Task _replaced = Task.CompletedTask;
+
+    /// <summary>Returns whether <see cref="Add"/> handles messages of this kind.</summary>
     internal static bool Handles(SupervisorMessage kind) =>
         kind
             is SupervisorMessage.Database
@@ -39,13 +42,13 @@ internal sealed class CommitRouter(
         await _ended.CancelAsync();
         (CommitQueue Queue, Task Running)[] queues = [.. _queues.OfType<(CommitQueue, Task)>()];
         Array.ForEach(queues, static each => each.Queue.End());
-        await Task.WhenAll(queues.Select(static each => each.Running));
+        await Task.WhenAll(queues.Select(static each => each.Running).Append(_replaced));
         _ended.Dispose();
     }
 
-    /// <summary>Takes ownership of a message, and waits while its database's queue is full.</summary>
+    /// <summary>Takes ownership of a message, and queues it without waiting.</summary>
     /// <exception cref="IOException">The message is invalid.</exception>
-    internal async ValueTask AddAsync(ReceivedSupervisorMessage message)
+    internal void Add(ReceivedSupervisorMessage message)
     {
         int position = message.Header.Database;
         if (message.Kind == SupervisorMessage.Foreign)
@@ -70,25 +73,22 @@ internal sealed class CommitRouter(
                 databases.Hints?.Add(FileHint.Promoted, 0, TreePath.Of(name));
             }
 
-            await BindAsync(position, name);
+            Bind(position, name);
         }
 
         CommitQueue queue = _queues[position]?.Queue
             ?? throw new IOException($"The supervisor sent pages for the unknown database {position}.");
-        ValueTask added;
         using (InlineWork.GatherInEvent())
         {
-            added = queue.AddAsync(message);
+            queue.Add(message);
         }
-
-        await added;
     }
 
     // A named database keeps its name even if its file is a link to a file with another name.
     private string NameOf(int position, string reported) =>
         position < databases.Named.Count ? databases.Named[position] : reported;
 
-    private async Task BindAsync(int position, string name)
+    private void Bind(int position, string name)
     {
         for (int other = 0; other < _queues.Length; other++)
         {
@@ -97,14 +97,14 @@ internal sealed class CommitRouter(
             {
                 _queues[other] = null;
                 old.End();
-                await running;
+                _replaced = _replaced.IsCompletedSuccessfully ? running : Task.WhenAll(_replaced, running);
             }
         }
 
         if (_queues[position] is null)
         {
             var queue = new CommitQueue(run, name, databases, link, control) { Refused = refused };
-            _queues[position] = (queue, queue.RunAsync(_ended.Token));
+            _queues[position] = (queue, queue.RunAsync(_replaced, _ended.Token));
         }
     }
 }

@@ -280,7 +280,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     _started.TrySetResult();
                     break;
                 case var kind when CommitRouter.Handles(kind):
-                    await commits.AddAsync(message);
+                    commits.Add(message);
                     continue;
                 case SupervisorMessage.Hint:
                     var path = new TreePath(message.Body.ToArray());

@@ -117,18 +117,20 @@ internal sealed partial class DatabaseGuard
     /// <inheritdoc cref="GuardReports.HasFailed"/>
     internal bool HasFailed => _reports.HasFailed;
 
-    /// <summary>Whether the journal holds a transaction that is incomplete or being rolled back.</summary>
-    internal bool HasHotJournal => _journal.IsHot();
+    /// <summary>
+    /// Whether the main file may be inconsistent, because the journal holds a transaction that is incomplete or being
+    /// rolled back. SQLite ignores the journal of an empty file (hasHotJournal in pager.c).
+    /// </summary>
+    internal bool HasHotJournal => _journal.IsHot() && _files.Length(FileRole.Main) > 0;
 
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 
-    /// <summary>Whether the file contains a database that the cluster doesn't have yet.</summary>
-    internal bool IsUnsent =>
-        !IsReplicated
-        && !_journal.IsInTransaction
-        && !Has(Conditions.NothingToSend)
-        && _files.Length(FileRole.Main) > 0;
+    /// <summary>Whether the file has contents that the cluster lacks, and that no transaction is writing.</summary>
+    internal bool IsUnsent => !IsReplicated && !_journal.IsInTransaction && _files.Length(FileRole.Main) > 0;
+
+    /// <summary>Whether the last attempt to send found a hot journal or an incomplete file.</summary>
+    internal bool IsUnsendable => Has(Conditions.NothingToSend);
 
     /// <summary>Whether the cluster has ever rejected a repair or a first send.</summary>
     internal bool WasRepairRefused => Has(Conditions.RepairRefused) || _repairAt > 0;
@@ -288,11 +290,7 @@ internal sealed partial class DatabaseGuard
             return false;
         }
 
-        bool isDone =
-            TryObserve(out bool isKnown)
-            && isKnown
-            && (!_journal.IsHot() || _files.Length(FileRole.Main) == 0)
-            && TryFinishWal();
+        bool isDone = TryObserve(out bool isKnown) && isKnown && !HasHotJournal && TryFinishWal();
         _files.Unlock(SqliteLock.Database);
         return isDone;
     }
@@ -456,7 +454,13 @@ internal sealed partial class DatabaseGuard
     private void SendParts()
     {
         bool isAudit = _exchange.Purpose is Purpose.FullAudit or Purpose.AuditStep;
-        while (!IsIdle && !_exchange.IsSent && !HasFailed && _node.TryReserve(_pages.Length, out Span<byte> body))
+        while (
+            !IsIdle
+            && !_exchange.IsSent
+            && !HasFailed
+            && (_pages.IsLast || _settings.IsOldNode || !_node.IsWindowFull)
+            && _node.TryReserve(_pages.Length, out Span<byte> body)
+        )
         {
             _pages.Write(body);
             if (_pages.IsLast && !isAudit && !IsStillValid())

@@ -3,6 +3,9 @@ namespace Graft.Supervisor;
 /// <summary>The outgoing channel for messages to the node.</summary>
 internal interface INodeLink
 {
+    /// <summary>Whether only last parts may be sent, until the node has acknowledged an earlier part.</summary>
+    bool IsWindowFull { get; }
+
     /// <summary>Allocates the number of the run's next commit.</summary>
     ulong TakeNumber();
 

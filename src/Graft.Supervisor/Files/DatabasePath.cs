@@ -11,6 +11,9 @@ internal sealed class DatabasePath(byte[] real, byte[] name)
 
     internal byte[] Name { get; } = name;
 
+    /// <summary>Whether the file is a root of the tree, and not part of a replicated directory.</summary>
+    internal bool IsRoot => !Name.AsSpan().Contains((byte)'/');
+
     /// <summary>The absolute path from <c>--database</c>, or null for a file in a replicated directory.</summary>
     internal string? Named { get; init; }
 

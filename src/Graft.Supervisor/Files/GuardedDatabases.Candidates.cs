@@ -23,11 +23,11 @@ internal sealed partial class GuardedDatabases
     /// Promotes the named files that were put in place without being opened, and returns whether the cluster has every
     /// database. Until then, the call must be repeated.
     /// </summary>
-    /// <param name="refused">Receives the path of a database that the cluster has rejected, or null.</param>
-    internal bool TrySendAll(out string? refused)
+    /// <param name="problem">Receives the reason why a database can't be replicated, or null.</param>
+    internal bool TrySendAll(out string? problem)
     {
         bool isSent = true;
-        refused = null;
+        problem = null;
         for (int position = 0; position < _databases.Count && !_isOldNode; position++)
         {
             if (_databases[position] is { Guard: null } named)
@@ -41,10 +41,22 @@ internal sealed partial class GuardedDatabases
                 PromoteIfComplete(named, mustBeStable: false);
             }
 
-            if (_databases[position] is { Guard: { IsUnsent: true } guard } database)
+            DatabasePath? database = _databases[position];
+            if (database?.Guard is { IsUnsent: true, IsUnsendable: false } guard)
             {
                 isSent = false;
-                refused = guard.WasRepairRefused ? database.ToString() : refused;
+                problem ??= guard.WasRepairRefused
+                    ? $"{database} could not be replicated. The node's log has the reason"
+                    : null;
+            }
+            else if (database is { IsRoot: true } && (database.Guard?.IsUnsent ?? database.LastStamp.Length > 0))
+            {
+                // Inside a replicated directory, such a file and its journal are replicated as ordinary files.
+                isSent = false;
+                problem ??=
+                    database.Guard?.HasHotJournal == true
+                        ? $"{database} has a hot journal. Open the database with SQLite to roll the journal back"
+                        : $"{database} is not a complete SQLite database";
             }
         }
 

@@ -27,9 +27,12 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     private int _sent;
     private int _written;
     private int _received;
+    private int _unacknowledged;
     private ulong _number;
 
     internal NodeSocket(string path) => _socket.Connect(new UnixDomainSocketEndPoint(path));
+
+    public bool IsWindowFull => _unacknowledged >= PagesMessage.Window;
 
     internal int File => (int)_socket.Handle;
 
@@ -63,6 +66,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     {
         header.Write(_output.AsSpan(_written));
         _written += MessageHeader.Size + header.Length;
+        _unacknowledged += PagesMessage.NeedsAcknowledgment(header) ? 1 : 0;
         Flush();
     }
 
@@ -81,6 +85,9 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         body.CopyTo(message.AsSpan(MessageHeader.Size));
         _backlog.Enqueue(message);
     }
+
+    /// <summary>Records that the node has acknowledged a part.</summary>
+    internal void OnPartHandled() => _unacknowledged--;
 
     /// <summary>Sends as much buffered data as the socket accepts.</summary>
     internal void Flush()

@@ -9,11 +9,22 @@ internal static class PagesMessage
     internal const ushort MayBeUnchanged = 2;
 
     /// <summary>
+    /// How many parts the supervisor may send ahead of the node's acknowledgments, not counting last parts. This bounds
+    /// the node's memory, so that the node never has to stop reading, and hints can't be stuck behind a large commit.
+    /// </summary>
+    internal const int Window = 6;
+
+    /// <summary>
     /// The maximum page bytes in one part. The largest page size is 64 KiB, so at least one page always fits.
     /// </summary>
     private const int PageBytesMax = 1 << 20;
 
     private const int Counts = 8;
+
+    /// <summary>Returns whether a message is a part that counts towards the <see cref="Window"/>.</summary>
+    internal static bool NeedsAcknowledgment(in MessageHeader header) =>
+        (SupervisorMessage)header.Kind is SupervisorMessage.Pages or SupervisorMessage.Audit
+        && (header.Flags & MessageHeader.Yes) == 0;
 
     internal static int CountMax(int pageSize) => PageBytesMax / pageSize;
 

@@ -34,6 +34,7 @@ internal enum NodeMessage : byte
     Execute = 6,
     SignalExecuted = 7,
     Rules = 8,
+    PartHandled = 9,
 }
 
 /// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>

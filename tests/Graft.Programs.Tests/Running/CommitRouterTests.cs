@@ -35,6 +35,8 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     private SupervisorLink _link = null!;
     private CommitRouter _router = null!;
     private string? _barrierFailure;
+    private Task _barrier = Task.CompletedTask;
+    private int _acknowledged;
     private ulong _number;
     private byte[] _first = [];
     private byte[] _second = [];
@@ -57,7 +59,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
 
         (_first, _second) = (Transaction.DrawFirstPage(_random, 2), Transaction.DrawPage(_random));
         var database = new DatabaseMessage(Transaction.PageSize, new(0x180, 33, 34), Encoding.UTF8.GetBytes(Name));
-        await SendAsync(SupervisorMessage.Database, 0, database.Encode());
+        Send(SupervisorMessage.Database, 0, database.Encode());
         Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last, (1, _first), (2, _second)));
     }
 
@@ -94,7 +96,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     {
         byte[] changed = Transaction.DrawFirstPage(_random, 2);
 
-        await SendPagesAsync(SupervisorMessage.Pages, MayBeUnchanged, (1, changed));
+        SendPages(SupervisorMessage.Pages, MayBeUnchanged, (1, changed));
         Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (2, _second)));
 
         Assert.True(await ExchangeAsync(SupervisorMessage.Audit, Last, (1, changed), (2, _second)));
@@ -105,7 +107,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     {
         _barrierFailure = "An upload is unreadable.";
 
-        await SendPagesAsync(SupervisorMessage.Pages, 0, (1, Transaction.DrawFirstPage(_random, 2)));
+        SendPages(SupervisorMessage.Pages, 0, (1, Transaction.DrawFirstPage(_random, 2)));
         Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last, (2, Transaction.DrawPage(_random))));
 
         Assert.Equal([_barrierFailure], _events);
@@ -119,7 +121,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         _hints.Clear();
         _barrierFailure = "The disk is full.";
 
-        await SendAsync(SupervisorMessage.Database, 0, database.Encode());
+        Send(SupervisorMessage.Database, 0, database.Encode());
         Assert.False(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (1, _first), (2, _second)));
         FileHint[] afterRefusal = [.. _hints];
         _barrierFailure = null;
@@ -130,12 +132,32 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     }
 
     [Fact]
-    public async Task An_empty_file_is_promoted_before_its_first_transaction()
+    public async Task A_window_of_parts_is_queued_during_a_barrier_and_acknowledged_afterwards()
+    {
+        var database = new DatabaseMessage(Transaction.PageSize, new(0x180, 33, 34), Encoding.UTF8.GetBytes(Name));
+        var barrier = new TaskCompletionSource();
+        _barrier = barrier.Task;
+        Send(SupervisorMessage.Database, 0, database.Encode());
+
+        for (int part = 0; part < PagesMessage.Window; part++)
+        {
+            SendPages(SupervisorMessage.Pages, MayBeUnchanged, (1, _first));
+        }
+
+        int early = _supervisor.Available;
+        barrier.SetResult();
+
+        Assert.True(await ExchangeAsync(SupervisorMessage.Pages, Last | MayBeUnchanged, (2, _second)));
+        Assert.Equal((0, PagesMessage.Window), (early, _acknowledged));
+    }
+
+    [Fact]
+    public void An_empty_file_is_promoted_before_its_first_transaction()
     {
         var database = new DatabaseMessage(0, new(0x180, 33, 34), "data/new.db"u8.ToArray());
         _hints.Clear();
 
-        await SendAsync(SupervisorMessage.Database, MessageHeader.Yes, database.Encode());
+        Send(SupervisorMessage.Database, MessageHeader.Yes, database.Encode());
 
         Assert.Equal([FileHint.Promoted], _hints);
     }
@@ -143,16 +165,16 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     [Fact]
     public async Task An_audit_fails_if_any_part_differs()
     {
-        await SendPagesAsync(SupervisorMessage.Audit, 0, (1, Transaction.DrawFirstPage(_random, 2)));
+        SendPages(SupervisorMessage.Audit, 0, (1, Transaction.DrawFirstPage(_random, 2)));
 
         Assert.False(await ExchangeAsync(SupervisorMessage.Audit, Last, (2, _second)));
         Assert.True(await ExchangeAsync(SupervisorMessage.Audit, Last, (2, _second)));
     }
 
     [Fact]
-    public async Task A_foreign_file_is_marked_before_the_run_ends()
+    public void A_foreign_file_is_marked_before_the_run_ends()
     {
-        await SendAsync(SupervisorMessage.Foreign, 0, Encoding.UTF8.GetBytes($"{Name}\0It differs."));
+        Send(SupervisorMessage.Foreign, 0, Encoding.UTF8.GetBytes($"{Name}\0It differs."));
 
         Assert.Equal([Name, $"foreign {Name}: It differs."], _events);
     }
@@ -163,7 +185,11 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
 
     void ICommitObserver.Discard() { }
 
-    ValueTask<string?> IFileBarrier.WaitAsync(CancellationToken cancellation) => ValueTask.FromResult(_barrierFailure);
+    async ValueTask<string?> IFileBarrier.WaitAsync(CancellationToken cancellation)
+    {
+        await _barrier.WaitAsync(cancellation);
+        return _barrierFailure;
+    }
 
     void IFileHints.Add(FileHint hint, int process, TreePath path) => _hints.Add(hint);
 
@@ -174,16 +200,21 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     // Sends the last part, and returns the decision.
     private async Task<bool> ExchangeAsync(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
     {
-        await SendPagesAsync(kind, flags, pages);
+        SendPages(kind, flags, pages);
         byte[] bytes = new byte[MessageHeader.Size];
         using CancellationTokenSource limit = HangLimit.Start();
-        Assert.Equal(bytes.Length, await _supervisor.ReceiveAsync(bytes, limit.Token));
-        var decision = MessageHeader.Read(bytes);
+        MessageHeader decision;
+        do
+        {
+            Assert.Equal(bytes.Length, await _supervisor.ReceiveAsync(bytes, limit.Token));
+            decision = MessageHeader.Read(bytes);
+            _acknowledged += decision.Kind == (byte)NodeMessage.PartHandled ? 1 : 0;
+        } while (decision.Kind == (byte)NodeMessage.PartHandled);
         Assert.Equal(((byte)NodeMessage.Decision, ++_number), (decision.Kind, decision.Number));
         return decision.Flags == MessageHeader.Yes;
     }
 
-    private ValueTask SendPagesAsync(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
+    private void SendPages(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
     {
         byte[] body = new byte[PagesMessage.Length(pages.Length, Transaction.PageSize)];
         PagesMessage.WriteCounts(body, 2, pages.Length);
@@ -193,10 +224,10 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
             pages[index].Page.CopyTo(PagesMessage.Page(body, index, pages.Length, Transaction.PageSize));
         }
 
-        return SendAsync(kind, flags, body);
+        Send(kind, flags, body);
     }
 
-    private ValueTask SendAsync(SupervisorMessage kind, int flags, byte[] body)
+    private void Send(SupervisorMessage kind, int flags, byte[] body)
     {
 #pragma warning disable CA2000 // The router disposes the message.
         var message = new ReceivedSupervisorMessage(
@@ -204,6 +235,6 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         );
 #pragma warning restore CA2000
         body.CopyTo(message.Buffer);
-        return _router.AddAsync(message);
+        _router.Add(message);
     }
 }

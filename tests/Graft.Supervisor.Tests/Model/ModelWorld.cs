@@ -39,6 +39,8 @@ internal sealed class ModelWorld : INodeLink
     /// <summary>Whether the guard has ended the run, for example because of a foreign file.</summary>
     internal bool IsOver => _machine.Guard.HasFailed;
 
+    public bool IsWindowFull => false;
+
     public ulong TakeNumber() => ++_number;
 
     public bool TryReserve(int length, out Span<byte> body)

@@ -23,7 +23,9 @@ internal sealed class NodeDouble : IDisposable
     private readonly Thread _reader;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
+    private readonly bool _isOldNode;
     private bool _isHolding;
+    private bool _isDelayingParts;
     private volatile bool _isReading = true;
 
     /// <param name="folder">The application's working directory, which contains the databases.</param>
@@ -54,7 +56,7 @@ internal sealed class NodeDouble : IDisposable
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
         TypedLine.OpenToAll(path);
-        _copies = copies;
+        (_copies, _isOldNode) = (copies, protocol == 1);
         string[] replicated = [.. copies.Where(static copy => copy.Value.Exists).Select(static copy => copy.Key)];
         string[] state =
             protocol == 2
@@ -140,6 +142,9 @@ internal sealed class NodeDouble : IDisposable
     internal int Unread => _node.Available;
 
     internal int Commits { get; private set; }
+
+    /// <summary>The number of parts that weren't acknowledged because of <see cref="DelayParts"/>.</summary>
+    internal int DelayedParts { get; private set; }
 
     /// <summary>The number of commits waiting for <see cref="Hold"/> to be released.</summary>
     internal int Held
@@ -228,6 +233,19 @@ internal sealed class NodeDouble : IDisposable
             {
                 _held.ForEach(Commit);
                 _held.Clear();
+            }
+        }
+    }
+
+    /// <summary>While delaying, the parts of large commits are received but not acknowledged.</summary>
+    internal void DelayParts(bool isDelaying)
+    {
+        lock (_lock)
+        {
+            _isDelayingParts = isDelaying;
+            for (; !isDelaying && DelayedParts > 0; DelayedParts--)
+            {
+                TrySend(NodeMessage.PartHandled, false, 0);
             }
         }
     }
@@ -349,6 +367,14 @@ internal sealed class NodeDouble : IDisposable
                 if ((message.Flags & MessageHeader.Yes) != 0)
                 {
                     TakeLastPart(message);
+                }
+                else if (_isDelayingParts)
+                {
+                    DelayedParts++;
+                }
+                else if (!_isOldNode)
+                {
+                    TrySend(NodeMessage.PartHandled, false, 0);
                 }
 
                 break;

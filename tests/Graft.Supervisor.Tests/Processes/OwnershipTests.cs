@@ -321,6 +321,58 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
+    public void A_release_is_reported_while_the_first_send_of_a_large_database_waits_for_the_node()
+    {
+        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        _folder.Type("python3", "sql.py", "data/large.db", "create table t as select zeroblob(9000000) a");
+        using NodeDouble node = _folder.StartWith(
+            [],
+            "python3",
+            "-c",
+            """
+            import os, sqlite3, sys, threading
+            def write(path):
+                c = sqlite3.connect(path)
+                c.execute("create table u(a)")
+                c.close()
+            write("data/small.db")
+            sys.stdin.readline()
+            threading.Thread(target=write, args=["data/large.db"]).start()
+            sys.stdin.readline()
+            os.unlink("data/small.db")
+            """
+        );
+        node.DelayParts(true);
+        node.Type("write the large database");
+        node.WaitFor(() => node.DelayedParts >= PagesMessage.Window);
+
+        node.Type("delete the small one");
+        node.WaitFor(() => node.Hints.Contains((HintKind.Released, "data/small.db")));
+
+        Assert.Equal(PagesMessage.Window, node.DelayedParts);
+        node.DelayParts(false);
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+        Assert.Equal("[(9000000,)]", _folder.QueryCopy("select length(a) from t", "data/large.db"));
+    }
+
+    [Theory]
+    [InlineData("echo hot > app.db-journal; cp template.db app.db", "app.db has a hot journal")]
+    [InlineData("head -c 4096 template.db > app.db", "app.db is not a complete SQLite database")]
+    public void A_command_fails_if_it_leaves_a_database_that_cannot_be_sent(string command, string reason)
+    {
+        _folder.Type("python3", "sql.py", "template.db", "create table template(a)");
+        using NodeDouble node = _folder.Start("sh", "-c", "echo ready; read line");
+        node.WaitFor(() => node.Output == "ready\n");
+
+        using var copy = new TypedLine(node, _folder.Folder, $"$GRAFT sh -c '{command}'");
+
+        Assert.NotEqual(0, copy.WaitForExitCode());
+        Assert.Contains(reason, copy.ReadAll().Errors, StringComparison.Ordinal);
+        using var repair = new TypedLine(node, _folder.Folder, "$GRAFT sh -c 'rm -f app.db-*; cp template.db app.db'");
+        Assert.Equal((0, 1), (repair.WaitForExitCode(), node.Commits));
+    }
+
+    [Fact]
     public void A_command_fails_if_its_files_cannot_be_replicated()
     {
         _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];

@@ -108,6 +108,8 @@ internal sealed class ProgramWorld : INodeLink
         }
     }
 
+    public bool IsWindowFull => false;
+
     public ulong TakeNumber() => ++_number;
 
     public bool TryReserve(int length, out Span<byte> body)
