@@ -70,13 +70,12 @@ internal sealed class FileWarnings(ILogger logger)
     {
         try
         {
-            _ = File.GetAttributes(path);
-            return false;
+            // FileSystemInfo.Attributes is -1 for a missing path, whereas Exists is also false for an inaccessible one.
+            return (int)new FileInfo(path).Attributes == -1 && !path.Contains('\uFFFD', StringComparison.Ordinal);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return failure is FileNotFoundException or DirectoryNotFoundException
-                && !path.Contains('\uFFFD', StringComparison.Ordinal);
+            return false;
         }
     }
 
