@@ -53,9 +53,10 @@ internal sealed class CallerLoad(ILibraryNode node, LoadOrder order)
                     latencies.Add(Stopwatch.GetTimestamp() - start);
                 }
             }
+#pragma warning disable CA1031 // The libraries have no common exception type.
             catch (Exception failure)
+#pragma warning restore CA1031
             {
-                // The libraries have no common exception type.
                 Interlocked.Add(ref _failed, Volatile.Read(ref _isMeasured) ? 1 : 0);
                 _firstFailure ??= failure.Message;
                 await Task.Delay(RetryDelay);

@@ -44,13 +44,13 @@ internal sealed class DotNextNode : ILibraryNode
         };
         AddMembers((InMemoryClusterConfigurationStorage<EndPoint>)configuration.ConfigurationStorage!, setup.Ports);
         var cluster = new RaftCluster(configuration) { AuditTrail = log };
-        await cluster.StartAsync();
+        await cluster.StartAsync(CancellationToken.None);
         return new DotNextNode(cluster, machine);
     }
 
     public ValueTask<bool> IsLeaderAsync() => new(_cluster.Leader is { IsRemote: false });
 
-    public ValueTask WriteAsync(byte[] command) => _cluster.ReplicateAsync(command);
+    public ValueTask WriteAsync(byte[] command) => _cluster.ReplicateAsync(command, token: CancellationToken.None);
 
     private static void AddMembers(InMemoryClusterConfigurationStorage<EndPoint> storage, IEnumerable<int> ports)
     {

@@ -32,7 +32,8 @@ internal sealed class GraftBytesNode : ILibraryNode
 
     public ValueTask<bool> IsLeaderAsync() => new(_group.IsLeader);
 
-    public async ValueTask WriteAsync(byte[] command) => await _group.WriteAsync(command);
+    public async ValueTask WriteAsync(byte[] command) =>
+        await _group.WriteAsync(command, cancellation: CancellationToken.None);
 
     private sealed class Machine : IStateMachine
     {

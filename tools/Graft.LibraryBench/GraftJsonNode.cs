@@ -31,13 +31,14 @@ internal sealed class GraftJsonNode : ILibraryNode
         IHost host = builder.Build();
         await host.StartAsync();
         RaftNode<Machine, Put, long> node = host.Services.GetRequiredService<RaftNode<Machine, Put, long>>();
-        await node.StartedAsync();
+        await node.StartedAsync(CancellationToken.None);
         return new GraftJsonNode(node, total);
     }
 
     public ValueTask<bool> IsLeaderAsync() => new(_node.Group.IsLeader);
 
-    public async ValueTask WriteAsync(byte[] command) => await _node.ProposeAsync(new Put(command));
+    public async ValueTask WriteAsync(byte[] command) =>
+        await _node.ProposeAsync(new Put(command), CancellationToken.None);
 
     private sealed record Put(byte[] Data);
 

@@ -79,8 +79,8 @@ internal sealed class KommanderNode : ILibraryNode
         WebApplication app = builder.Build();
         app.MapGrpcRaftRoutes();
         var node = new KommanderNode(app.Services.GetRequiredService<IRaft>(), sharesCalls);
-        await app.StartAsync();
-        await node._raft.JoinCluster();
+        await app.StartAsync(CancellationToken.None);
+        await node._raft.JoinCluster(cancellationToken: CancellationToken.None);
         return node;
     }
 

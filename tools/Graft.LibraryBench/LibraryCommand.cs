@@ -85,7 +85,9 @@ internal static class LibraryCommand
         {
             await work;
         }
+#pragma warning disable CA1031 // Any failure ends the process.
         catch (Exception failure)
+#pragma warning restore CA1031
         {
             await Console.Error.WriteLineAsync(failure.ToString());
             Environment.Exit(Failure);

@@ -42,7 +42,9 @@ internal sealed class SharedCalls
                 await _writeBatch(batch.ConvertAll(static each => each.Command));
                 batch.ForEach(static each => each.Done.SetResult());
             }
+#pragma warning disable CA1031 // The exception is passed on to the callers.
             catch (Exception failure)
+#pragma warning restore CA1031
             {
                 batch.ForEach(each => each.Done.SetException(failure));
             }

@@ -8,7 +8,7 @@ namespace Graft.Bench.Answers;
 /// <summary>Measures how fast a joining node catches up, by snapshot and by log.</summary>
 internal static class CatchUpAnswer
 {
-    private const int Values = 8192;
+    private const int Values = 4096;
     private const int Size = 65536;
     private const int Writers = 16;
 

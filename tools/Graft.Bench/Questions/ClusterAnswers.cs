@@ -68,7 +68,7 @@ internal static class ClusterAnswers
     {
         const int Many = 64;
         int rounds = arguments.Pace.Rounds(3);
-        var inside = new ClusterLoad { IsInside = true, Seconds = arguments.Pace.Seconds(1) };
+        var inside = new ClusterLoad { IsInside = true, Seconds = arguments.Pace.Seconds(0.8) };
         ClusterLoad[] loads = [inside, inside with { Clients = 1000 }];
         ContestResult result = await ClusterContest.RunAsync(
             new ContestPlan([ClusterSide.Groups(Many), ClusterSide.Groups(1)], loads)

@@ -19,7 +19,7 @@ internal static class ComparisonAnswers
         return CompareAsync(
             Servers,
             Server,
-            Plan(new ClusterLoad { Seconds = pace.Seconds(1) }, pace.Rounds(5), pace.WarmSeconds(10)),
+            Plan(new ClusterLoad { Seconds = pace.Seconds(0.8) }, pace.Rounds(3), pace.WarmSeconds(10)),
             ("an fsync and two round trips over loopback", static limits => limits.Write),
             stop
         );
@@ -28,7 +28,7 @@ internal static class ComparisonAnswers
     internal static Task<Answer> ReadsAsync(ReportArguments arguments, CancellationToken stop)
     {
         ReportPace pace = arguments.Pace;
-        var load = new ClusterLoad { Read = "linearizable", Seconds = pace.Seconds(1) };
+        var load = new ClusterLoad { Read = "linearizable", Seconds = pace.Seconds(0.8) };
         return CompareAsync(
             Servers,
             Server,
@@ -45,7 +45,7 @@ internal static class ComparisonAnswers
         return CompareAsync(
             arguments.Systems ?? EmbeddedSystems.Default,
             static system => EmbeddedSystems.Side(system, Nodes),
-            Plan(load, pace.Rounds(5), pace.WarmSeconds(4)) with
+            Plan(load, pace.Rounds(3), pace.WarmSeconds(4)) with
             {
                 WarmsUpSeparately = true,
             },

@@ -14,7 +14,7 @@ internal static class ProgramAnswer
 
     internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
-        int rounds = arguments.Pace.Rounds(7);
+        int rounds = arguments.Pace.Rounds(5);
         var load = new ClusterLoad { Clients = 1, Seconds = arguments.Pace.Seconds(0.8) };
         ClusterSide[] sides =
         [

@@ -14,7 +14,7 @@ internal static class ReportCommand
                    ./bench build
 
             Runs the main benchmarks, with fsync enabled. If you specify no benchmark, all of them run, which takes
-            about ten minutes on two cores. If one fails, the others still run. ./bench build only builds them.
+            about 11 minutes on two cores. If one fails, the others still run. ./bench build only builds them.
 
             {string.Join('\n', Questions.All.Select(static question => $"  {question.Name, -10} {question.Text}"))}
 

@@ -21,7 +21,7 @@ internal static class SqlAnswer
             Clients = [1, 64],
             Seconds = seconds,
             Rounds = rounds,
-            WarmSeconds = arguments.Pace.WarmSeconds(10),
+            WarmSeconds = arguments.Pace.WarmSeconds(15),
         };
         TransactionsReport open = await TransactionsCommand.MeasureAsync(transactions, stop);
 

@@ -19,7 +19,7 @@ internal static class StartAnswer
         int rounds = arguments.Pace.Rounds(3);
 
         // The sizes are numbers of statements.
-        int[] sizes = arguments.IsLarge ? [0, 20, 100, 1000] : [0, arguments.Pace.Count(20)];
+        int[] sizes = arguments.IsLarge ? [0, 10, 100, 1000] : [0, arguments.Pace.Count(10)];
         string root = Directory.CreateTempSubdirectory("graft-start-").FullName;
         string address = $"127.0.0.1:{FreePorts.Find(1)[0]}";
         using var http = new HttpClient { BaseAddress = new Uri($"http://{address}") };

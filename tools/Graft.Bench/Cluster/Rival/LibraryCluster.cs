@@ -184,7 +184,9 @@ internal sealed class LibraryCluster : IMeasuredCluster
     private async Task AwaitFollowersAsync(CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
-        while ((await StatusAsync(cancellation)).DistinctBy(static status => status.Applied).Skip(1).Any())
+        while (
+            await StatusAsync(cancellation) is { } statuses && statuses.Any(each => each.Applied != statuses[0].Applied)
+        )
         {
             if (Stopwatch.GetElapsedTime(began) > CatchUpMax)
             {
