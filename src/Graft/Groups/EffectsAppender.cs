@@ -43,6 +43,9 @@ internal sealed class EffectsAppender(
     /// <summary>Whether everything that was appended has been applied.</summary>
     internal bool IsIdle => _unapplied.Count == 0;
 
+    /// <summary>The number of entries that were appended and are not applied yet.</summary>
+    internal int UnappliedCount => _unapplied.Count;
+
     /// <summary>Whether more entries may be appended before some are applied.</summary>
     internal bool HasRoom =>
         _unapplied.Count < UnappliedEntriesMax

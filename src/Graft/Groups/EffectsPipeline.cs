@@ -44,6 +44,7 @@ internal sealed class EffectsPipeline
     private readonly EffectsAppender _appender;
     private readonly WriteDispatcher _dispatcher;
     private readonly QueueDeadlines _deadlines;
+    private readonly BatchLinger _linger;
     private readonly ExecutionCounters _counters;
     private Phase _phase;
     private Term _term;
@@ -94,6 +95,7 @@ internal sealed class EffectsPipeline
             _appender
         );
         _deadlines = new QueueDeadlines(group, _core, _random, path.Applier, _intake, _queue, numbers);
+        _linger = new BatchLinger(path.Inbox);
         Disk = new DiskReserve(machine, _apply, path.Snapshots);
     }
 
@@ -121,7 +123,8 @@ internal sealed class EffectsPipeline
 
     internal bool IsActive => _phase != Phase.Inactive;
 
-    internal Instant NextDeadline => Instant.Earlier(_collectAt, _executor.NextDeadline);
+    internal Instant NextDeadline =>
+        Instant.Earlier(Instant.Earlier(_collectAt, _linger.EndsAt), _executor.NextDeadline);
 
     /// <summary>Whether there is work that no other event will start a turn for.</summary>
     internal bool WantsTurn =>
@@ -223,8 +226,13 @@ internal sealed class EffectsPipeline
             _executor.Runner?.RequestReport();
         }
 
-        Instant batchAt = _window.ProposedAt + BacklogInterval;
-        bool isDeferred = now < batchAt && _executor.Runner is { IsBusy: true, JobsQueued: >= BacklogJobs };
+        bool isDeferred = FindDeferral(now) is not null;
+        _linger.Update(
+            waiting: _queue.Count - _queue.DispatchedCount,
+            inFlight: _queue.DispatchedCount + _appender.UnappliedCount,
+            isExecuting: _executor.Runner is { IsBusy: true },
+            now
+        );
 
         // Repeat, because appending a write can unblock a waiting one.
         int before;
@@ -235,7 +243,12 @@ internal sealed class EffectsPipeline
                 break;
             }
 
-            _dispatcher.Dispatch(now);
+            if (!_linger.IsHolding)
+            {
+                _dispatcher.Dispatch(now);
+                _linger.SetBlocked(_queue.FirstWaiting is not null);
+            }
+
             _executor.Runner?.Run();
             before = _queue.Count;
             if (mayAppend && !isDeferred && !TryAppendFinished(now))
@@ -247,7 +260,7 @@ internal sealed class EffectsPipeline
         // Taking parts lets the runner read more.
         _executor.Runner?.Run();
         _hasWorkForNextTurn |= !mayAppend && _queue.DispatchedCount > 0;
-        ScheduleCollection(now, isDeferred ? batchAt : null);
+        ScheduleCollection(now, FindDeferral(now));
         PendingWrite[] returned = HasSwitchFailed ? Deactivate() : [];
         Publish();
         return returned;
@@ -273,6 +286,7 @@ internal sealed class EffectsPipeline
     {
         _executor.Close();
         _executor.Excuse();
+        _linger.Release();
         _queue.Rewind(_appender.TakeBatch());
         _appender.Settle(new LogIndex(ulong.MaxValue));
         PendingWrite[] writes = _queue.TakeAll();
@@ -299,6 +313,20 @@ internal sealed class EffectsPipeline
         _counters.Publish(_apply.ReplicatesEffects, _queue.Count, problem);
     }
 
+    // Returns the time until which finished jobs wait for the jobs behind them, or null if they need not wait.
+    private Instant? FindDeferral(Instant now)
+    {
+        if (_executor.Runner is not { IsBusy: true } runner)
+        {
+            return null;
+        }
+
+        Instant batchAt = _window.ProposedAt + BacklogInterval;
+        return now < batchAt && runner.JobsQueued >= BacklogJobs ? batchAt
+            : now < _linger.CollectsAt ? _linger.CollectsAt
+            : null;
+    }
+
     // A busy runner reports when it runs out of jobs. If that takes too long, we collect the finished jobs ourselves.
     // Either way a turn follows soon, so new writes need not start one. A lone job is reported when it ends, and a
     // deadline for it would only wake the timer's thread twice.
@@ -317,7 +345,8 @@ internal sealed class EffectsPipeline
             _collectAt = now + CollectDelay;
         }
 
-        _window.SetExecutionEndingSoon(_collectAt != Instant.Never);
+        // While writes are held, the inbox starts a turn once enough of them have arrived.
+        _window.SetExecutionEndingSoon(_collectAt != Instant.Never || _linger.IsHolding);
     }
 
     private void Reset(Instant now)

@@ -13,6 +13,7 @@ internal sealed class GroupInbox(Actor actor)
     private GroupInputs _incoming = new();
     private GroupInputs _taken = new();
     private string? _closeReason;
+    private int _awaitedWrites = int.MaxValue;
 
     /// <summary>The reason that the group stopped, or null while the group is running.</summary>
     internal string? WhyClosed => Volatile.Read(ref _closeReason);
@@ -35,19 +36,42 @@ internal sealed class GroupInbox(Actor actor)
     }
 
     /// <summary>
-    /// Enqueues a write without scheduling a turn. The caller must schedule one unless a turn is due anyway.
+    /// Enqueues a write, and schedules a turn only as requested by <see cref="ScheduleAfterWrites"/>. The caller must
+    /// schedule one unless a turn is due anyway.
     /// </summary>
     internal string? TryAddQuietly(PendingWrite write)
     {
         lock (_gate)
         {
-            if (_closeReason is null)
+            if (_closeReason is not null)
             {
-                _incoming.Writes.Add(write);
+                return _closeReason;
             }
 
-            return _closeReason;
+            _incoming.Writes.Add(write);
+            if (_incoming.Writes.Count != _awaitedWrites)
+            {
+                return null;
+            }
         }
+
+        actor.Schedule();
+        return null;
+    }
+
+    /// <summary>Schedules a turn as soon as this many writes have arrived since the last turn began.</summary>
+    internal void ScheduleAfterWrites(int count)
+    {
+        lock (_gate)
+        {
+            _awaitedWrites = count;
+            if (_incoming.Writes.Count < count)
+            {
+                return;
+            }
+        }
+
+        actor.Schedule();
     }
 
     /// <summary>Schedules a turn.</summary>
