@@ -333,6 +333,34 @@ public sealed class TreeTests : IAsyncDisposable
         Assert.Equal("", await CommitAsync("app.db", 32));
     }
 
+    [Theory]
+    [InlineData(4, 2, "")]
+    [InlineData(3, 2, "'a/c' can't be stored, because the limit of 3")]
+    [InlineData(4, 3, "The deferred operations are incomplete.")]
+    public async Task Deferred_batches_are_applied_together_or_not_at_all(int entriesMax, int batches, string reason)
+    {
+        await StartAsync(new TreeLimits { EntriesMax = entriesMax });
+        await PutAsync("a", "b");
+        (TreeBatch first, TreeBatch second) = (_run.NewBatch().NewDeferred(), _run.NewBatch().NewDeferred());
+        first.TryAddDirectory(TreePath.Of("a"), default);
+        first.TryAddLink(TreePath.Of("a/b"), default, "one"u8);
+        second.TryAddLink(TreePath.Of("a/c"), default, "two"u8);
+        await SendAsync(batch => batch.TryAddDefer(99, first));
+        await SendAsync(batch => batch.TryAddDefer(99, second));
+
+        BatchOutcome outcome = await SendAsync(batch => batch.TryAddApplyDeferred(99, batches));
+
+        await ReopenAsync();
+        Assert.StartsWith(reason, outcome.Reason, StringComparison.Ordinal);
+        Assert.Equal(reason.Length == 0 ? ["b", "c"] : [], Names("a"));
+        Assert.Equal(
+            reason.Length == 0 ? 3 : 1,
+            ((string[])["a", "a/b", "a/c"]).Select(VersionAt).Where(static version => version > 0).Distinct().Count()
+        );
+
+        ulong VersionAt(string path) => Tree.TryFind(TreePath.Of(path), out TreeEntry entry) ? entry.Version : 0;
+    }
+
     [Fact]
     public async Task No_corruption_of_a_batch_halts_the_replica_or_makes_its_state_unreadable()
     {

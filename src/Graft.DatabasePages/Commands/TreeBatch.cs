@@ -26,6 +26,8 @@ internal sealed class TreeBatch(int commandBytesMax)
 
     private const int AttributeBytes = 18;
     private const int WriteHeadBytes = 17;
+    private const int DeferHeadBytes = 13;
+    private const int DeferredBytesMax = 1 << 20;
     private const int CompressedBytesMin = 512;
 
     private readonly ArrayBufferWriter<byte> _operations = new();
@@ -113,6 +115,23 @@ internal sealed class TreeBatch(int commandBytesMax)
     /// <summary>Sets <see cref="TreeEntry.IsIncomplete"/> of an existing entry.</summary>
     internal bool TryAddIncomplete(TreePath path, bool isIncomplete) =>
         TryBegin(TreeOperationKind.Incomplete, SizeOf(path) + 1) && Put(path).Put(isIncomplete).End();
+
+    /// <summary>Creates an empty batch that <see cref="TryAddDefer"/> can add to an empty batch of this size.</summary>
+    internal TreeBatch NewDeferred() => new(Math.Min(_bytesMax, DeferredBytesMax) - DeferHeadBytes);
+
+    /// <summary>Appends a batch to an upload instead of applying it. Must be the only operation of its batch.</summary>
+    internal bool TryAddDefer(ulong upload, TreeBatch deferred)
+    {
+        ReadOnlySpan<byte> bytes = deferred.Encode(run: 0).Span;
+        return TryBegin(TreeOperationKind.Defer, DeferHeadBytes - 1 + bytes.Length)
+            && Put(upload).Put((uint)bytes.Length).Put(bytes).End();
+    }
+
+    /// <summary>Applies all batches of an upload or none, and consumes the upload.</summary>
+    /// <param name="upload">The upload.</param>
+    /// <param name="batches">The number of batches that the upload must have.</param>
+    internal bool TryAddApplyDeferred(ulong upload, int batches) =>
+        TryBegin(TreeOperationKind.ApplyDeferred, 2 * sizeof(ulong)) && Put(upload).Put((ulong)batches).End();
 
     /// <summary>Encodes the command into a new buffer.</summary>
     internal ReadOnlyMemory<byte> Encode(ulong run)

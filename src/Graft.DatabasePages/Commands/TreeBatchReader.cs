@@ -93,6 +93,8 @@ internal sealed class TreeBatchReader
             TreeOperationKind.Discard => operation with { Upload = Number(8) },
             TreeOperationKind.Restoring => operation with { Flag = Number(1) != 0 },
             TreeOperationKind.Incomplete => operation with { Path = ReadPath(), Flag = Number(1) != 0 },
+            TreeOperationKind.Defer => operation with { Upload = Number(8), Bytes = Take(Number(4)) },
+            TreeOperationKind.ApplyDeferred => operation with { Upload = Number(8), Size = Number(8) },
             _ => null,
         };
         return _isTruncated ? null : read;

@@ -13,4 +13,6 @@ internal enum TreeOperationKind : byte
     Discard = 8,
     Restoring = 9,
     Incomplete = 10,
+    Defer = 11,
+    ApplyDeferred = 12,
 }

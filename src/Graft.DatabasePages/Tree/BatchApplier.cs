@@ -7,8 +7,10 @@ namespace Graft.DatabasePages;
 /// Applies the operations of a <see cref="TreeBatch"/>. Each is validated before it changes anything, with the same
 /// result on every node.
 /// </summary>
-internal sealed class BatchApplier(TreeState state, TreeLimits limits)
+internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
 {
+    private const string Malformed = "The operation is malformed.";
+
     private readonly TreeBatchReader _reader = new();
 
     private TreeView View => state.View;
@@ -31,7 +33,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
             string? problem =
                 position < TreeBatch.OperationsMax && _reader.TryRead() is { } operation
                     ? Apply(operation, TreeEntry.VersionOf(state.Index, position))
-                    : "The operation is malformed.";
+                    : Malformed;
             if (problem is not null)
             {
                 return new PageAnswer(PageVerdict.OperationRefused, problem) { Position = position };
@@ -47,18 +49,30 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
             : $"'{path}' is not a valid path. A path has at most {TreePath.BytesMax} bytes and a name at most "
                 + $"{TreePath.NameBytesMax}, and no name may be empty, '.' or '..'.";
 
+    private static string NotReplicated(TreePath path) =>
+        $"The attributes of '{path}' can't be set, because it isn't replicated.";
+
+    private static string? CheckLink(in TreeOperation operation) =>
+        operation.Bytes.Length is 0 or > TreePath.BytesMax || operation.Bytes.Span.Contains((byte)0)
+            ? $"The target of the link '{operation.Path}' is not a valid path."
+            : null;
+
     private string? Apply(in TreeOperation operation, ulong version) =>
         operation.Kind switch
         {
             TreeOperationKind.Directory => CheckTarget(operation.Path) ?? PutDirectory(operation, version),
             TreeOperationKind.Write => Write(operation),
-            TreeOperationKind.Publish => CheckTarget(operation.Path) ?? Publish(operation, version),
+            TreeOperationKind.Publish => CheckTarget(operation.Path)
+                ?? CheckPublish(operation)
+                ?? Publish(operation, version),
             TreeOperationKind.Link => CheckTarget(operation.Path) ?? PutLink(operation, version),
             TreeOperationKind.Move => CheckPath(operation.Path) ?? Move(operation.Path, new TreePath(operation.Bytes)),
             TreeOperationKind.Attributes => CheckPath(operation.Path) ?? SetAttributes(operation),
             TreeOperationKind.Delete => CheckPath(operation.Path) ?? Delete(operation.Path),
             TreeOperationKind.Discard => Discard(operation.Upload),
             TreeOperationKind.Incomplete => CheckPath(operation.Path) ?? SetIncomplete(operation),
+            TreeOperationKind.Defer => Defer(operation, version),
+            TreeOperationKind.ApplyDeferred => ApplyDeferred(operation),
             _ => SetRestoring(operation.Flag),
         };
 
@@ -71,15 +85,13 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         );
 
     private string? CheckTarget(TreePath path) =>
-        CheckParent(path)
-        ?? (
-            View.EntryCount >= limits.EntriesMax && View.Find(path) is null
-                ? string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"'{path}' can't be stored, because the limit of {limits.EntriesMax:N0} replicated files and "
-                        + $"directories is reached. Delete files, or skip some with --exclude."
-                )
-                : null
+        CheckParent(path) ?? (View.EntryCount >= limits.EntriesMax && View.Find(path) is null ? TooMany(path) : null);
+
+    private string TooMany(TreePath path) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"'{path}' can't be stored, because the limit of {limits.EntriesMax:N0} replicated files and "
+                + $"directories is reached. Delete files, or skip some with --exclude."
         );
 
     private string? CheckSpace(long bytes) =>
@@ -131,7 +143,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         return problem;
     }
 
-    private string? Publish(in TreeOperation operation, ulong version)
+    private string? CheckPublish(in TreeOperation operation)
     {
         StagedEntry? upload = state.FindUpload(operation.Upload);
         TreeNode? patched = operation.BaseVersion == 0 ? null : View.Find(operation.Path);
@@ -155,6 +167,14 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
         {
             return $"'{operation.Path}' is no longer the version of the file that the changes are based on.";
         }
+
+        return null;
+    }
+
+    private string? Publish(in TreeOperation operation, ulong version)
+    {
+        StagedEntry? upload = state.FindUpload(operation.Upload);
+        TreeNode? patched = operation.BaseVersion == 0 ? null : View.Find(operation.Path);
 
         // A new file takes over its upload's slot, so that the blocks keep their owner.
         TreeNode node = patched ?? new TreeNode(upload?.Id ?? state.AllocateId(), TreeEntryKind.File);
@@ -195,10 +215,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
     private string? PutLink(in TreeOperation operation, ulong version)
     {
         ReadOnlySpan<byte> target = operation.Bytes.Span;
-        string? problem =
-            target.Length is 0 or > TreePath.BytesMax || target.Contains((byte)0)
-                ? $"The target of the link '{operation.Path}' is not a valid path."
-                : CheckSpace(target.Length);
+        string? problem = CheckLink(operation) ?? CheckSpace(target.Length);
         if (problem is null)
         {
             var staged = new StagedEntry(state.AllocateId(), 0);
@@ -272,7 +289,7 @@ internal sealed class BatchApplier(TreeState state, TreeLimits limits)
     {
         if (View.Find(operation.Path) is not { } node)
         {
-            return $"The attributes of '{operation.Path}' can't be set, because it isn't replicated.";
+            return NotReplicated(operation.Path);
         }
 
         state.Update(node with { Attributes = operation.Attributes });
