@@ -1,5 +1,6 @@
 using System.Text;
 using Graft.Consensus;
+using Graft.Simulation.Disks;
 using Graft.Storage;
 
 namespace Graft.Simulation.Nodes;
@@ -112,7 +113,7 @@ internal sealed class Subject(
         CommandHistory history,
         string node,
         ListMachine list,
-        IDisk disk,
+        SimulatedDisk disk,
         TimeProvider time,
         bool isWitness,
         Action<ExecutionEvent, string> report
@@ -126,11 +127,12 @@ internal sealed class Subject(
             {
                 IsWitness = isWitness,
                 Folder = folder,
+                Disk = disk,
             };
         }
 
         return instance is IDiskStateMachine diskMachine
-            ? new TestedDiskMachine(this, history, node, list, diskMachine) { IsWitness = isWitness }
+            ? new TestedDiskMachine(this, history, node, list, diskMachine) { IsWitness = isWitness, Disk = disk }
             : new TestedMachine(this, history, node, list, instance);
     }
 

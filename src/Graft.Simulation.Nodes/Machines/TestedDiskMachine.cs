@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Simulation.Disks;
 using Graft.Storage;
 
 namespace Graft.Simulation.Nodes;
@@ -21,10 +22,15 @@ internal class TestedDiskMachine(
     // Snapshot images and digests that were handed to the node. If the process dies, the node never disposes them.
     private readonly List<IDisposable> _outstanding = [];
     private int _committed;
-    private bool _isOpening = true;
+
+    // The disk's failures before the state was opened, or null once it is open.
+    private (long Errors, long Flushes)? _failuresBefore;
 
     // The number of commands in the state when it was last opened or restored.
     private int _recovered;
+
+    /// <summary>The node's disk.</summary>
+    internal required SimulatedDisk Disk { get; init; }
 
     /// <summary>Whether the node is a witness, which has no state and only records its log position.</summary>
     internal bool IsWitness { get; init; }
@@ -47,7 +53,7 @@ internal class TestedDiskMachine(
         machine.ReportTo(
             text =>
             {
-                if (_isOpening && text.Contains("input/output error", StringComparison.Ordinal))
+                if (Disk.Failures.Errors > _failuresBefore?.Errors)
                 {
                     Subject.Promised.Remove(Node);
                 }
@@ -60,21 +66,20 @@ internal class TestedDiskMachine(
     public virtual async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
         IReadOnlyList<StateRow> rows;
+        _failuresBefore = Disk.Failures;
         try
         {
             rows = await machine.OpenAsync(context);
         }
         catch (Exception failure)
-            when (failure.InnerException is DiskException cause
-                && cause.Operation.StartsWith("flush", StringComparison.Ordinal)
-            )
+            when (failure.InnerException is DiskException && Disk.Failures.Flushes > _failuresBefore?.Flushes)
         {
             // The state can't be trusted after a failed fsync, so the next start may discard it.
             Subject.Promised.Remove(Node);
             throw;
         }
 
-        _isOpening = false;
+        _failuresBefore = null;
         RecordIntact(rows.Count == 0);
         LogIndex promised = Subject.Promised.GetValueOrDefault(Node);
         History.Require(

@@ -69,6 +69,9 @@ public sealed partial class SimulatedDisk
     /// </summary>
     public long CallCount { get; private set; }
 
+    /// <summary>The number of calls that failed with an I/O error, and of flushes that failed at all.</summary>
+    internal (long Errors, long Flushes) Failures { get; private set; }
+
     /// <summary>The most recent calls and faults, one per line. Empty unless enabled in the options.</summary>
     public IReadOnlyCollection<string> TraceLines => _trace;
 
@@ -309,6 +312,10 @@ public sealed partial class SimulatedDisk
 
     private DiskException Failure(DiskError error, DiskCall call, string path, string reason)
     {
+        Failures = (
+            Failures.Errors + (error == DiskError.Failed ? 1 : 0),
+            Failures.Flushes + (call is DiskCall.Flush or DiskCall.FlushDirectory ? 1 : 0)
+        );
         string operation = call switch
         {
             DiskCall.CreateDirectory => "create directory",
