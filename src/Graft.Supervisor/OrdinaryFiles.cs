@@ -32,6 +32,20 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
     /// <summary>Records that a call truncates a file, or gives a file this name.</summary>
     internal void OnWrite(CallerPath path) => _unreplicated.Add(path.Real, exists: false, isLikeSqlite: false);
 
+    /// <summary>Records that a path is the source or the target of a new hard link to a file.</summary>
+    internal void OnLink(CallerPath path, in FileStatus file)
+    {
+        if (file.Kind == FileKind.Regular && roots.HasDirectories)
+        {
+            // A name that isn't replicated can be renamed later, so the node still needs the inode number.
+            int length = roots.TryGetTreePath(path.Real, _treePath, out int found) ? found : 0;
+            int number = (int)(file.Identity.Number & int.MaxValue);
+            node.SendHint(HintKind.Linked, number, _treePath.AsSpan(0, length), isCounted: true);
+        }
+    }
+
+    internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
+
     internal void OnRemove(int thread, CallerPath path) => SendHint(HintKind.Removing, thread, path);
 
     internal void OnFlush(int thread, int descriptor, in FileStatus file) =>
@@ -53,7 +67,8 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
     {
         if (roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
         {
-            node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length));
+            bool reopens = hint is HintKind.Opened or HintKind.OpenedToAppend && path.Status.Kind == FileKind.Regular;
+            node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length), isCounted: reopens);
         }
     }
 }

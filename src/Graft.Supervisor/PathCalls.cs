@@ -90,6 +90,7 @@ internal sealed class PathCalls(
         }
         else if (TryRelease(call, _path))
         {
+            files.OnTruncate(call.Process, _path);
             files.OnWrite(_path);
             listener.Continue(call.Id);
         }
@@ -205,6 +206,19 @@ internal sealed class PathCalls(
 
         if (_target.Resolve(call.Process, to.Directory, to.Path, followsLink: false) == PathOutcome.Missing)
         {
+            // With AT_EMPTY_PATH, the source is the descriptor itself (linkat(2)).
+            FileStatus file = _path.Status;
+            if (outcome == PathOutcome.Invalid && from.Directory >= 0)
+            {
+                ProcessFolder.TryExamine(call.Process, from.Directory, out file);
+            }
+
+            if (!_path.Real.IsEmpty)
+            {
+                files.OnLink(_path, file);
+            }
+
+            files.OnLink(_target, file);
             files.OnWrite(_target);
         }
 

@@ -155,7 +155,7 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     internal void WhenApplied(Action action) => (Held.Current?.Actions ?? _batch.Actions).Add(action);
 
     /// <summary>Applies or drops the held changes, and waits until all operations are applied.</summary>
-    /// <remarks>The changes get a batch of their own, and are split only if they exceed its size.</remarks>
+    /// <remarks>The changes are staged in as many batches as they need, and then applied in one log entry.</remarks>
     /// <param name="displacedAtMax">The changes for later displacements are dropped.</param>
     internal async ValueTask ReleaseAsync(long displacedAtMax)
     {
@@ -167,16 +167,9 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         }
 
         Held = new HeldChanges();
-        foreach (HeldChange change in changes.Where(change => change.DisplacedAt <= displacedAtMax))
-        {
-            foreach ((TreePath path, Func<TreeBatch, bool> tryAdd) in change.Operations)
-            {
-                await AddAsync(path, tryAdd);
-            }
-
-            _batch.Actions.AddRange(change.Actions);
-        }
-
+        List<HeldChange> applied = changes.FindAll(change => change.DisplacedAt <= displacedAtMax);
+        await AddAtomicAsync([.. applied.SelectMany(static change => change.Operations)]);
+        _batch.Actions.AddRange(applied.SelectMany(static change => change.Actions));
         foreach (HeldChange change in changes.Where(change => change.DisplacedAt > displacedAtMax))
         {
             await AddDiscardAsync(change.Entry.Path, change.Upload);
@@ -225,6 +218,34 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
 
     private static BatchRefusedException TooLarge(TreePath path) =>
         new(path, "The operation exceeds the maximum size of a command.");
+
+    // The current batch must be empty.
+    private async ValueTask AddAtomicAsync(List<(TreePath Path, Func<TreeBatch, bool> TryAdd)> operations)
+    {
+        if (operations.Count <= 1)
+        {
+            await (operations is [var only] ? AddAsync(only.Path, only.TryAdd) : default);
+            return;
+        }
+
+        (ulong upload, int batches) = (BeginUpload(), 0);
+        TreeBatch deferred = _batch.Operations.NewDeferred();
+        for (int next = 0; next < operations.Count; batches++)
+        {
+            TreePath first = operations[next].Path;
+            while (next < operations.Count && operations[next].TryAdd(deferred))
+            {
+                next++;
+            }
+
+            await AddAsync(first, batch => deferred.Count > 0 && batch.TryAddDefer(upload, deferred));
+            await SendAsync();
+            deferred.Clear();
+        }
+
+        await AddAsync(operations[0].Path, batch => batch.TryAddApplyDeferred(upload, batches));
+        WhenApplied(() => _uploads.Remove(upload));
+    }
 
     private async ValueTask AddAsync(TreePath path, Func<TreeBatch, bool> tryAdd)
     {

@@ -37,11 +37,20 @@ internal sealed partial class ChangeTracker
                 case FileHint.Released when _databases.Remove(path):
                     Release(path);
                     break;
+                case FileHint.Linked:
+                    _watches.Links.AddHint(process);
+                    if (!path.IsEmpty && !IsIgnored(path, isDirectory: false))
+                    {
+                        Require(path);
+                    }
+
+                    break;
                 case var _ when IsIgnored(path, isDirectory: false):
                     break;
                 case FileHint.Opened or FileHint.OpenedToAppend:
                     bool wasAppendOnly = _writers.IsAppendOnly(path);
-                    if (_writers.Add(path, process, hint == FileHint.OpenedToAppend, !_dirty.ContainsKey(path)))
+                    bool isClosed = _dirty.GetValueOrDefault(path) is { } dirty && dirty.ClosedAt > dirty.SyncedAt;
+                    if (_writers.Add(path, process, hint == FileHint.OpenedToAppend, isClosed))
                     {
                         // A hint can arrive late, after only the tail of the file was sent.
                         DirtyPath entry = Require(path);
@@ -52,7 +61,7 @@ internal sealed partial class ChangeTracker
                 case FileHint.Truncating:
                     // The call may not have happened yet, so no comparison can restore the shortcut for this writer.
                     bool wasLog = _writers.IsAppendOnly(path);
-                    _writers.MarkReplaced(path);
+                    _writers.MarkOverwritten(path);
                     if (wasLog)
                     {
                         Require(path).ModifiedAt = _sequence;
@@ -138,11 +147,18 @@ internal sealed partial class ChangeTracker
             return;
         }
 
+        if (_watches.Links.PathsOf(change.Watch) is { } names)
+        {
+            OnFileEvent(names, change.Kind);
+            return;
+        }
+
         if (FindPath(change) is not { } path)
         {
             return;
         }
 
+        _watches.Links.ExpectRepetition(path, change.Kind);
         switch (change.Kind)
         {
             case FileEventKind.Created when !change.IsDirectory:
@@ -160,11 +176,13 @@ internal sealed partial class ChangeTracker
                 break;
             case FileEventKind.Closed:
                 Require(path).ClosedAt = _sequence;
+                _writers.MarkClosed(path);
                 break;
             case FileEventKind.AttributesChanged:
                 Mark(path);
                 break;
             case FileEventKind.Deleted:
+                _watches.Links.RemovePath(path);
                 bool wasInTree = !change.IsDirectory && IsInTree(path);
                 Require(path.Parent);
                 MarkDeleted(path);
@@ -203,6 +221,7 @@ internal sealed partial class ChangeTracker
     // Either path is null if it is outside the watched directories or ignored.
     private void OnMoved(TreePath? from, TreePath? to, bool isDirectory)
     {
+        _watches.Links.RemovePath(from ?? default);
         if (from is { } source && to is { } target && CanReplay(source, target, isDirectory))
         {
             AddMove(source, target, isDirectory);
@@ -258,7 +277,7 @@ internal sealed partial class ChangeTracker
         }
 
         _writers.Move(from, to, isDirectory);
-        Require(from);
+        long vacatedAt = Require(from).ChangedAt;
         if (isDirectory)
         {
             // The scan finds what the new name no longer excludes, and what was not watched yet.
@@ -268,10 +287,17 @@ internal sealed partial class ChangeTracker
 
         Require(from.Parent);
         Require(to.Parent);
-        if (_moves is [.., var last] && last.Entry == moved && last.From == to)
+        int last =
+            moved.LastMove?.From == to
+                ? _moves.FindLastIndex(move =>
+                    Affects(move, from, TreeScope.Subtree) || Affects(move, to, TreeScope.Subtree)
+                )
+                : -1;
+        if (last >= 0 && _moves[last] == moved.LastMove)
         {
-            // The file is back, or the kernel has reported the two halves of a RENAME_EXCHANGE.
-            _moves.RemoveAt(_moves.Count - 1);
+            // The file is back, or the kernel has reported the two halves of a RENAME_EXCHANGE. Renames in other
+            // directories can come between the halves.
+            _moves.RemoveAt(last);
             (moved.LastMove, moved.PendingMoves) = (null, moved.PendingMoves - 1);
             foreach (TreePath path in (TreePath[])[from, to])
             {
@@ -282,7 +308,7 @@ internal sealed partial class ChangeTracker
         }
         else
         {
-            _moves.Add(moved.LastMove = new PendingMove(from, to, moved, isDirectory));
+            _moves.Add(moved.LastMove = new PendingMove(from, to, moved, isDirectory) { VacatedAt = vacatedAt });
             moved.PendingMoves++;
         }
     }

@@ -39,9 +39,15 @@ internal sealed partial class ChangeTracker : IDisposable
     internal ChangeTracker(SyncContext context)
     {
         _context = context;
-        _watches = new DirectoryWatches(context.Local.CreateWatcher());
-        _writers = new OpenWriters(context.Local);
-        _databases = [.. context.Tree.ListDatabases().Where(database => !context.IsExcluded(database, false))];
+        _watches = new DirectoryWatches(context.Local.CreateWatcher(), context.Time);
+        _writers = new OpenWriters(context, path => Require(path));
+        _databases =
+        [
+            .. context
+                .Tree.ListDatabases()
+                .Where(database => !context.IsExcluded(database, false))
+                .Except(context.NewerDatabases),
+        ];
         _isDatabase = _databases.Contains;
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
@@ -131,6 +137,10 @@ internal sealed partial class ChangeTracker : IDisposable
                 _lastExpiry = _context.Time.GetTimestamp();
                 ExpireRemovals();
                 ReleaseDeferred(isForced: false);
+                if (_dirty.Count == 0)
+                {
+                    _watches.Links.ExpireHints(TimeSpan.Zero);
+                }
             }
 
             if (_dirty.Count == 0 && !_watches.HasUnwatched)
@@ -184,11 +194,16 @@ internal sealed partial class ChangeTracker : IDisposable
                 }
             }
 
-            _changedSince = null;
-            var cut = new Cut(_sequence, [], []);
+            // Checking a file's descriptors can require the file, which advances the sequence number.
+            var cut = new Cut(0, [], []);
             foreach (DirtyPath entry in _dirty.Values.Where(static entry => entry.DeferredSince is null))
             {
                 entry.CutFileCreatedAt = entry.CreatedAt;
+                if (entry.RequiredAt > entry.SyncedAt)
+                {
+                    _writers.Prepare(entry);
+                }
+
                 if (IsExempt(entry))
                 {
                     cut.Open.Add(entry);
@@ -199,7 +214,8 @@ internal sealed partial class ChangeTracker : IDisposable
                 }
             }
 
-            return (null, cut);
+            _changedSince = null;
+            return (null, cut with { Sequence = _sequence });
         }
     }
 
@@ -314,38 +330,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Removes and returns the pending moves, which must be passed to <see cref="EndMoves"/>.</summary>
-    internal PendingMove[] TakeMoves()
-    {
-        lock (_gate)
-        {
-            PendingMove[] moves = [.. _moves];
-            _moves.Clear();
-            return moves;
-        }
-    }
-
-    /// <param name="moves">The moves.</param>
-    /// <param name="areApplied">
-    /// False if the tree may lack some of the moves, so that all paths must be compared.
-    /// </param>
-    internal void EndMoves(PendingMove[] moves, bool areApplied)
-    {
-        lock (_gate)
-        {
-            foreach (PendingMove move in moves)
-            {
-                move.Entry.PendingMoves--;
-                RetireIfClean(move.Entry);
-            }
-
-            if (!areApplied)
-            {
-                Reset();
-            }
-        }
-    }
-
     /// <summary>Returns the state of a dirty path, or null if nothing is left to send.</summary>
     /// <param name="entry">The dirty path.</param>
     /// <param name="followsSuccessor">Whether to observe the file that has replaced this one.</param>
@@ -387,11 +371,11 @@ internal sealed partial class ChangeTracker : IDisposable
     /// <summary>Returns whether events were lost since a cut.</summary>
     internal bool IsStale(Cut cut) => Volatile.Read(ref _resetAt) > cut.Sequence;
 
-    internal bool IsUnwatched(TreePath path)
+    internal bool IsUnwatched(TreePath directory)
     {
         lock (_gate)
         {
-            return _watches.IsUnwatched(path.Parent);
+            return _watches.IsUnwatched(directory);
         }
     }
 
@@ -417,24 +401,9 @@ internal sealed partial class ChangeTracker : IDisposable
 
             // A later change may have replaced the file, or be an open that the writer's record must outlive.
             return entry.RequiredAt <= seen.Sequence
-                && !_writers.MarkSynced(entry.Path, isLarge, isClosed)
+                && !_writers.Retain(entry.Path, isLarge, isClosed)
                 && isWritten
                 && !isClosed;
-        }
-    }
-
-    internal void AdoptWriter(TreePath path, FileWriter holder)
-    {
-        lock (_gate)
-        {
-            Drain();
-            _writers.Adopt(path, holder);
-
-            // The holder may be a forked child, whose parent has written and closed the file since it was read.
-            if (_dirty.ContainsKey(path))
-            {
-                Require(path);
-            }
         }
     }
 
@@ -448,6 +417,7 @@ internal sealed partial class ChangeTracker : IDisposable
                 return;
             }
 
+            _watches.Links.ExpireHints(TimeSpan.FromTicks((_context.NowNs - startedNs) / TimeSpan.NanosecondsPerTick));
             long oldest = _dirty
                 .Values.Where(static entry => entry.StreamedAt == 0)
                 .Aggregate(startedNs, static (time, entry) => Math.Min(time, entry.MarkedNs));
@@ -489,7 +459,7 @@ internal sealed partial class ChangeTracker : IDisposable
         entry.RequiredAt <= entry.SyncedAt
         && entry.PendingMoves == 0
         && !entry.NeedsScan
-        && (Planted.BarrierTrustsCloseEvent || _writers.IsOpen(entry.Path));
+        && (Planted.BarrierTrustsCloseEvent || _writers.IsOpen(entry));
 
     private bool IsScanValid(in Observation seen)
     {

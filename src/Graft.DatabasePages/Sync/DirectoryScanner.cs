@@ -16,6 +16,9 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
     /// <summary>Whether a periodic scan is in progress.</summary>
     internal bool IsSweeping { get; private set; }
 
+    /// <summary>The directories without a watch that the current pass has listed.</summary>
+    internal UnwatchedListings Unwatched { get; } = new(context);
+
     /// <summary>Watches and lists a directory, and marks its subdirectories and changed files.</summary>
     internal void Scan(DirtyPath directory)
     {
@@ -31,10 +34,13 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
 
         // What the tree has here proves nothing if a pending move is about to take it away or replace it.
         bool isMoving = tracker.HasPendingMove(seen.Path);
+        HashSet<(TreePath, ulong)>? entries =
+            !isIgnored && tracker.IsUnwatched(seen.Path) ? Unwatched.Add(seen.Path) : null;
         foreach (byte[] name in (isIgnored ? null : early ?? context.Local.List(seen.Path)) ?? [])
         {
             TreePath path = seen.Path.Child(name);
-            LocalStatus status = context.Local.Stat(path);
+            LocalStatus status = Examine(path);
+            entries?.Add((path, status.Inode));
 
             // A file that is missing by now has an event, unless the directory has no watch.
             if (isMoving || status.Kind == LocalKind.Directory || IsChanged(path, status))
@@ -47,7 +53,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
     }
 
     /// <summary>
-    /// Begins a scan of all roots, which finds writes through memory mappings and outside hard links.
+    /// Begins a scan of all roots, which finds writes through memory mappings and new outside hard links.
     /// </summary>
     internal void BeginSweep()
     {
@@ -86,6 +92,24 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         }
     }
 
+    // A file with several names needs its own watch before its metadata can prove anything.
+    private LocalStatus Examine(TreePath path)
+    {
+        LocalStatus status = context.Local.Stat(path);
+        if (!tracker.IsLinked(path, status) || tracker.IsIgnored(path, isDirectory: false))
+        {
+            return status;
+        }
+
+        using ILocalFile? file = context.Local.Open(path, isWritable: false);
+        if (file is not null)
+        {
+            tracker.WatchFile(path, file);
+        }
+
+        return context.Local.Stat(path);
+    }
+
     private bool IsChanged(TreePath path, in LocalStatus status) =>
         !context.IsUnchanged(path, status) || IsRecent(status);
 
@@ -94,7 +118,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
 
     private void Visit(TreePath path)
     {
-        LocalStatus status = context.Local.Stat(path);
+        LocalStatus status = Examine(path);
         if (tracker.IsIgnored(path, status.Kind == LocalKind.Directory))
         {
             return;

@@ -36,9 +36,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <summary>Starts tracking the roots, whose directories the tree must have or get from an import.</summary>
     internal DirectorySync(SyncContext context, PageRun run)
     {
-        _context = context;
-        _tracker = new ChangeTracker(context);
-        _round = new SyncRound(context, _tracker, run);
+        _context = context with { };
+        _tracker = new ChangeTracker(_context);
+        _round = new SyncRound(_context, _tracker, run);
         _lastSweep = _lastRound = _lastBarrier = context.Time.GetTimestamp();
     }
 
@@ -50,6 +50,16 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// Nothing is replicated afterwards.
     /// </summary>
     internal Action<TreePath>? Replaced { get; set; }
+
+    /// <inheritdoc cref="SyncContext.HasUnreadHint"/>
+    internal Func<TreePath, bool> HasUnreadHint
+    {
+        get => _context.HasUnreadHint;
+        set => _context.HasUnreadHint = value;
+    }
+
+    /// <inheritdoc cref="ChangeTracker.HasUnwatchedLinks"/>
+    internal bool HasUnwatchedLinks => _tracker.HasUnwatchedLinks;
 
     /// <summary>Why the last round failed, and what to do. Null if it succeeded.</summary>
     internal string? Problem => _problem;
@@ -88,6 +98,10 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             {
                 _tracker.Identify(path);
             }
+        }
+        else if (hint == FileHint.Linked)
+        {
+            _tracker.AddHint(hint, process, default);
         }
     }
 
@@ -174,10 +188,12 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     /// <summary>Watches and scans the roots, before the application starts. No mirror may be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
-    internal Task<string?> BeginAsync(CancellationToken cancellation)
+    internal async Task<string?> BeginAsync(CancellationToken cancellation)
     {
         _context.Manifest.BeginRun(_context.NowNs);
-        return FlushAsync(cancellation);
+        string? failure = await FlushAsync(cancellation);
+        _tracker.BeginRun();
+        return failure;
     }
 
     /// <summary>Ends the run, after all of its processes have exited.</summary>

@@ -1,13 +1,15 @@
 namespace Graft.DatabasePages;
 
 /// <summary>Maps watches to the paths that their directories have as of the last processed event.</summary>
-internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
+internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) : IDisposable
 {
     private readonly Dictionary<int, TreePath> _paths = [];
 
     // The topmost directories for which no watch was available. Nothing below them is watched either, because the
     // rename of a watched directory would go unnoticed there.
     private readonly HashSet<TreePath> _unwatched = [];
+
+    internal LinkedFiles Links { get; } = new(watcher, time);
 
     internal bool HasUnwatched => _unwatched.Count > 0;
 
@@ -16,7 +18,11 @@ internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
     internal void Drain(List<FileEvent> events) => watcher.Drain(events);
 
     /// <summary>Adds a watch, whose events are ignored until <see cref="Bind"/>.</summary>
-    internal int Watch(TreePath directory) => IsUnwatched(directory) ? IFileWatcher.Missing : watcher.Watch(directory);
+    internal int Watch(TreePath directory)
+    {
+        int watch = IsUnwatched(directory) ? IFileWatcher.Missing : watcher.Watch(directory);
+        return watch == IFileWatcher.LimitReached && Links.TryAbandon() ? watcher.Watch(directory) : watch;
+    }
 
     internal void Bind(int watch, TreePath directory)
     {
@@ -59,11 +65,16 @@ internal sealed class DirectoryWatches(IFileWatcher watcher) : IDisposable
         : change.Name.Length == 0 ? directory
         : directory.Child(change.Name);
 
-    internal void Forget(int watch) => _paths.Remove(watch);
+    internal void Forget(int watch)
+    {
+        _paths.Remove(watch);
+        Links.Forget(watch);
+    }
 
     internal void ForgetAll()
     {
         _paths.Clear();
+        Links.ForgetRepetitions();
         _unwatched.Clear();
     }
 

@@ -76,7 +76,11 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
 }
 
 /// <summary>A rename that the tree doesn't have yet. Renames are applied in the order in which they happened.</summary>
-internal sealed record PendingMove(TreePath From, TreePath To, DirtyPath Entry, bool IsDirectory);
+internal sealed record PendingMove(TreePath From, TreePath To, DirtyPath Entry, bool IsDirectory)
+{
+    /// <summary>The sequence number at which the source became dirty.</summary>
+    internal long VacatedAt { get; init; }
+}
 
 /// <summary>The state of a <see cref="DirtyPath"/> just before its file is read.</summary>
 /// <param name="Entry">The dirty path.</param>

@@ -29,13 +29,25 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
     )
     {
         LocalStatus status = file.Stat();
+        if (tracker.IsLinked(seen.Path, status))
+        {
+            tracker.WatchFile(seen.Path, file);
+            status = file.Stat();
+        }
+
+        bool beginsPrefix = status.Size > context.SmallFileBytes && tracker.NeedsPrefix(seen.Path);
+        if (beginsPrefix)
+        {
+            tracker.BeginPrefix(seen.Path);
+            status = file.Stat();
+        }
+
         using ITreeContent? old = OpenReplica(path);
         var staged = new FileDelta(0, 0, status.Size, old?.Entry.Version ?? 0);
         long from = 0;
         if (old is null || MayDiffer(seen, status, old.Entry))
         {
-            bool mayOnlyAppend = seen.IsAppendOnly && (status.Size > old?.Entry.Size || !seen.IsModified);
-            from = mayOnlyAppend && IsPrefix(old, file, status) ? old!.Entry.Size / Block * Block : 0;
+            from = seen.IsAppendOnly && IsPrefix(old, file, status) ? old!.Entry.Size / Block * Block : 0;
             staged = await StageAsync(file, old, path, staged, (from, status.Size), cancellation);
         }
 
@@ -56,8 +68,10 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
 
         bool isFinal = move is null || ReferenceEquals(move, seen.Entry.LastMove);
         sender.WhenApplied(() =>
-            Confirm(seen, move?.To ?? path, status with { Size = staged.Size }, isFinal, isCompared: from == 0)
-        );
+        {
+            tracker.MarkSent(seen.Entry, status.Inode, beginsPrefix && from == 0);
+            Confirm(seen, move?.To ?? path, status with { Size = staged.Size }, isFinal, isCompared: from == 0);
+        });
     }
 
     /// <summary>Sends the next slice of a large file that is still being written.</summary>
@@ -258,10 +272,10 @@ internal sealed class FileSender(SyncContext context, ChangeTracker tracker, Bat
         if (
             isFinal
             && tracker.Confirm(seen, status.Size > context.SmallFileBytes)
-            && context.Local.FindWriter(seen.Path, default) is { } holder
+            && context.Local.FindWriter(seen.Path, default) is not null
         )
         {
-            tracker.AdoptWriter(seen.Path, holder);
+            tracker.AdoptWriters(seen.Path);
         }
     }
 }

@@ -3,14 +3,17 @@ namespace Graft.DatabasePages;
 /// <summary>A queue of changes to watched directories, with the semantics of inotify(7). Not thread-safe.</summary>
 internal interface IFileWatcher : IDisposable
 {
-    /// <summary>The result of <see cref="Watch"/> if the path isn't a directory.</summary>
+    /// <summary>The result of <see cref="Watch(TreePath)"/> if the path isn't a directory.</summary>
     const int Missing = -1;
 
-    /// <summary>The result of <see cref="Watch"/> if the limit on watches has been reached.</summary>
+    /// <summary>The result of adding a watch if the limit on watches has been reached.</summary>
     const int LimitReached = -2;
 
     /// <summary>Watches a directory, and returns the watch's number. A directory keeps its number when moved.</summary>
     int Watch(TreePath directory);
+
+    /// <summary>Watches a file under all of its names. Its events have an empty name.</summary>
+    int Watch(ILocalFile file);
 
     void Unwatch(int watch);
 

@@ -32,6 +32,15 @@ internal sealed record SyncContext(
     /// </summary>
     internal Action<TreePath>? DeleteFormerDatabase { get; init; }
 
+    /// <summary>The databases of the tree that an import replaces with this machine's files.</summary>
+    internal IReadOnlyList<TreePath> NewerDatabases { get; init; } = [];
+
+    /// <summary>
+    /// Returns whether the hint of an open of an existing path may be on its way. The empty path stands for all
+    /// <see cref="FileHint.Linked"/> hints.
+    /// </summary>
+    internal Func<TreePath, bool> HasUnreadHint { get; set; } = static _ => false;
+
     /// <summary>The time in nanoseconds since the Unix epoch.</summary>
     internal long NowNs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
 

@@ -11,6 +11,9 @@ internal sealed class SyncRound
 {
     private const int SkippedMax = 20;
 
+    // A round fails after this many passes during which a directory without a watch has changed.
+    private const int DisturbedPassesMax = 20;
+
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
     private readonly BatchSender _sender;
@@ -19,7 +22,7 @@ internal sealed class SyncRound
     private readonly Queue<DirtyPath> _work = new();
     private readonly OwedFiles _owed = new();
     private Cut _cut = new(0, [], []);
-    private long _previousCut;
+    private int _disturbedPasses;
     private string? _failure;
     private volatile TreePath[] _skipped = [];
 
@@ -54,7 +57,7 @@ internal sealed class SyncRound
     /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
     internal async Task<string?> RunAsync(bool includesOpen, CancellationToken cancellation)
     {
-        _failure = null;
+        (_failure, _disturbedPasses) = (null, 0);
         _owed.BeginRound();
         long startedNs = 0;
         await TryAsync(async () =>
@@ -141,7 +144,6 @@ internal sealed class SyncRound
     {
         _missing.Clear();
         _work.Clear();
-        _previousCut = _cut.Sequence;
         _cut = Scan(cancellation);
         Awaited = _tracker.FindReplacedDatabase();
         while (Awaited is null && _tracker.ReleasedAt > _cut.Sequence)
@@ -186,7 +188,7 @@ internal sealed class SyncRound
         }
 
         await _sender.FlushAsync();
-        if (_tracker.IsStale(_cut))
+        if (_tracker.IsStale(_cut) || HasUnwatchedChanged())
         {
             _owed.MissUnknown();
         }
@@ -195,6 +197,31 @@ internal sealed class SyncRound
         await _sender.ReleaseAsync(resolvedAt);
         _tracker.Resolve(resolvedAt);
         _work.TrimExcess();
+    }
+
+    private bool HasUnwatchedChanged()
+    {
+        try
+        {
+            if (Scanner.Unwatched.FindChanged() is not { } directory)
+            {
+                return false;
+            }
+
+            if (++_disturbedPasses == DisturbedPassesMax)
+            {
+                _failure ??=
+                    $"Could not replicate {_context.Local.Describe(directory)}. The limit on inotify watches was "
+                    + "reached, and the directory changes faster than Graft can scan it. Raise the limit with sysctl "
+                    + "fs.inotify.max_user_watches, or skip the directory with --exclude.";
+            }
+        }
+        catch (IOException exception)
+        {
+            Fail(exception);
+        }
+
+        return true;
     }
 
     // Returns the tree's entry that a file at a path replaces. A file can also be in the way of a parent directory.
@@ -227,6 +254,7 @@ internal sealed class SyncRound
     private Cut Scan(CancellationToken cancellation)
     {
         HashSet<DirtyPath> failed = [];
+        Scanner.Unwatched.Clear();
         _tracker.BeginPass();
         while (true)
         {
@@ -454,12 +482,6 @@ internal sealed class SyncRound
             _skipped = [.. _skipped, seen.Path];
         }
 
-        // Without a watch, nothing reports where a file went after the scan.
-        if (seen.Entry.ModifiedAt > _previousCut && status.Kind == LocalKind.Missing && _tracker.IsUnwatched(seen.Path))
-        {
-            _owed.MissUnknown();
-        }
-
         bool isCreated = _sender.IsDirectory(seen.Path) || _sender.Held.Directories.Contains(seen.Path);
         if (old.Kind == TreeEntryKind.Free && !isCreated)
         {
@@ -532,6 +554,7 @@ internal sealed class SyncRound
                 file is null
                 || _tracker.Check(seen, _cut, TreeScope.Subtree) != ObservationCheck.Valid
                 || entry.RequiredAt > _cut.Sequence
+                || _tracker.IsUnwatched(seen.Path.Parent)
                 || _sender.IsDirectory(seen.Path)
                 || FindDisplacement(seen.Path, isDirectory: false) > 0
             )
@@ -539,7 +562,8 @@ internal sealed class SyncRound
                 return false;
             }
 
-            if (file.Stat().Size > _context.SmallFileBytes && !(seen.IsAppendOnly && IsNearlySent(file, seen.Path)))
+            long size = file.Stat().Size;
+            if (size > _context.SmallFileBytes && !IsShortTail(seen, size))
             {
                 return await _files.SendSliceAsync(file, seen, sliceBytes, cancellation);
             }
@@ -554,6 +578,9 @@ internal sealed class SyncRound
         return false;
     }
 
-    private bool IsNearlySent(ILocalFile file, TreePath path) =>
-        _context.Tree.TryFind(path, out TreeEntry entry) && file.Stat().Size - entry.Size <= _context.SmallFileBytes;
+    // A log that has just become large gets its one complete comparison while that is still cheap.
+    private bool IsShortTail(in Observation seen, long size) =>
+        (seen.IsAppendOnly || (size <= 2L * _context.SmallFileBytes && _tracker.NeedsPrefix(seen.Path)))
+        && _context.Tree.TryFind(seen.Path, out TreeEntry entry)
+        && size - entry.Size <= _context.SmallFileBytes;
 }

@@ -6,6 +6,11 @@ namespace Graft.Programs;
 /// <summary>Drives the replication of the directories during one run of the application.</summary>
 internal sealed class DirectoryRun : IDisposable
 {
+    internal static readonly string UnwatchedLinks =
+        $"Graft can't watch all files with several hard links, because there are more than {LinkedFiles.WatchesMax} or "
+        + "the limit on inotify watches was reached. Commits may not wait for writes through another link. Skip those "
+        + "files with --exclude, or raise the limit with sysctl fs.inotify.max_user_watches.";
+
     // The kernel queues 16,384 events by default, and an overflow costs a scan of all roots.
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -150,6 +155,7 @@ internal sealed class DirectoryRun : IDisposable
     private async Task WorkAsync()
     {
         string? reported = null;
+        bool hasUnwatchedLinks = false;
         while (true)
         {
             await _wake.WaitAsync(_stopping.Token);
@@ -160,6 +166,11 @@ internal sealed class DirectoryRun : IDisposable
             }
 
             reported = Sync.Problem;
+            if (!hasUnwatchedLinks && Sync.HasUnwatchedLinks)
+            {
+                hasUnwatchedLinks = true;
+                Log.Warns(_logger, UnwatchedLinks);
+            }
         }
     }
 }

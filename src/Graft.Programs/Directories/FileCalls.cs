@@ -63,6 +63,23 @@ internal static unsafe class FileCalls
         }
     }
 
+    /// <summary>Returns when a file was created, or null if that is unknown (statx(2)).</summary>
+    internal static DateTime? ReadCreationTime(ReadOnlySpan<byte> path)
+    {
+        // STATX_BTIME, and the position of stx_btime in units of 8 bytes.
+        const int BirthTime = 0x800;
+        const int Position = 10;
+        long* status = stackalloc long[32];
+        return
+            At(Number.ExtendedStatus, WorkingDirectory, path, 0, BirthTime, (nint)status) == 0
+            && (status[0] & BirthTime) != 0
+            && status[Position] > 0
+            ? DateTime
+                .UnixEpoch.AddSeconds(status[Position])
+                .AddTicks((status[Position + 1] & uint.MaxValue) / TimeSpan.NanosecondsPerTick)
+            : null;
+    }
+
     /// <summary>Returns the type of a descriptor's file system (statfs(2)), or 0.</summary>
     internal static long FileSystemType(int descriptor)
     {
@@ -71,11 +88,14 @@ internal static unsafe class FileCalls
     }
 
     /// <inheritdoc cref="ILocalFile.FindData"/>
-    internal static long FindData(int descriptor, long offset)
+    internal static long FindData(int descriptor, long offset) =>
+        FindData(descriptor, offset, FileSystemType(descriptor));
+
+    internal static long FindData(int descriptor, long offset, long fileSystemType)
     {
         // OpenZFS without its fix for issue 15526 can report a hole in data that was just written.
         const long Zfs = 0x2FC12FC1;
-        if (FileSystemType(descriptor) == Zfs)
+        if (fileSystemType == Zfs)
         {
             return offset;
         }
@@ -332,5 +352,6 @@ internal static unsafe class FileCalls
         Duplicate3 = 292,
         WatcherCreate = 294,
         FlushFileSystem = 306,
+        ExtendedStatus = 332,
     }
 }

@@ -16,6 +16,9 @@ internal sealed class InotifyWatcher : IFileWatcher
     // IN_MODIFY, IN_ATTRIB, IN_CLOSE_WRITE, IN_MOVED_FROM, IN_MOVED_TO, IN_CREATE, IN_DELETE and IN_EXCL_UNLINK.
     private const int Mask = 0x2 | 0x4 | 0x8 | 0x40 | 0x80 | 0x100 | 0x200 | 0x4000000;
 
+    // IN_MODIFY, IN_ATTRIB and IN_CLOSE_WRITE. IN_EXCL_UNLINK would hide the writes through a name that is gone.
+    private const int FileMask = 0x2 | 0x4 | 0x8;
+
     private readonly LinuxLocalTree _tree;
     private readonly byte[] _buffer = new byte[64 << 10];
     private readonly MountWatcher _mounts;
@@ -60,6 +63,11 @@ internal sealed class InotifyWatcher : IFileWatcher
             : FileCalls.IsMissing ? IFileWatcher.Missing
             : throw _tree.Failure("watch", directory);
     }
+
+    public int Watch(ILocalFile file) =>
+        FileCalls.AddWatch(_descriptor, ((LinuxFile)file).Descriptor, FileMask) is >= 0 and int watch
+            ? watch
+            : IFileWatcher.LimitReached;
 
     public void Unwatch(int watch) => FileCalls.RemoveWatch(_descriptor, watch);
 

@@ -12,6 +12,8 @@ internal sealed class LinuxFile(int descriptor, ulong rootDevice, Func<string> d
 {
     private readonly SafeFileHandle _handle = new(descriptor, ownsHandle: true);
 
+    internal int Descriptor => descriptor;
+
     public void Dispose() => _handle.Dispose();
 
     public LocalStatus Stat() =>

@@ -200,6 +200,34 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         }
     }
 
+    public IReadOnlyList<WrittenFile> FindWriters(TreePath path, int process)
+    {
+        try
+        {
+            return TryStat(path, out FileCalls.RawStatus file) && file.Kind == LocalKind.File
+                ?
+                [
+                    .. WriterSearch
+                        .List(process)
+                        .Where(each => each.File.IsSameFile(file))
+                        .Select(each => new WrittenFile(
+                            each.Writer,
+                            file.ToLocal(_roots[path.Root].Device),
+                            WriterSearch.IsAppend(each.Writer)
+                        )),
+                ]
+                : [];
+        }
+        catch (IOException)
+        {
+            // Commits then wait for the file, and the attempt to read it reports the failure.
+            return [];
+        }
+    }
+
+    public IEnumerable<ulong> ListWritten(TreePath root) =>
+        WriterSearch.List(0).Select(each => each.File.ToLocal(_roots[root].Device).Inode);
+
     /// <summary>Opens the directories that have replaced roots, and creates missing ones.</summary>
     /// <returns>Whether any root was replaced.</returns>
     internal bool Reopen()

@@ -92,6 +92,9 @@ internal sealed class ProgramDirectories : IDisposable
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>
     internal Action<string>? DeleteFormerDatabase { get; init; }
 
+    /// <summary>Returns whether the local file of a database in the tree continues the replicated version.</summary>
+    internal Func<string, bool> IsNewerDatabase { get; set; } = static _ => false;
+
     /// <summary>This node's replica.</summary>
     internal ITreeReader Tree => _context.Tree;
 
@@ -178,6 +181,7 @@ internal sealed class ProgramDirectories : IDisposable
             ? "The limit on inotify watches was reached, so commits are slow: each one must scan the directories "
                 + "that have no watch. Raise the limit with sysctl fs.inotify.max_user_watches."
             : "";
+        string links = sync is { HasUnwatchedLinks: true } ? DirectoryRun.UnwatchedLinks : "";
         string skipped = sync?.Skipped.Take(SkippedNamesMax).Select(_local.Describe).ToArray() is [_, ..] special
             ? $"Sockets, FIFOs and devices aren't replicated, such as {string.Join(", ", special)}. To hide this "
                 + "message, skip them with --exclude."
@@ -188,7 +192,7 @@ internal sealed class ProgramDirectories : IDisposable
             sync?.Problem ?? "",
             string.Join(
                 '\n',
-                ((string[])[_mirrorFailure, .. notes, unwatched, skipped]).Where(static note => note.Length > 0)
+                ((string[])[_mirrorFailure, .. notes, unwatched, links, skipped]).Where(static note => note.Length > 0)
             )
         );
     }
@@ -245,7 +249,13 @@ internal sealed class ProgramDirectories : IDisposable
             SyncContext context = _context with { Roots = [.. added.Select(static root => TreePath.Of(root.Name))] };
             await DirectoryRun.RunIsolatedAsync(async () =>
             {
-                await DirectorySync.ImportAsync(context, run, moves, cancellation);
+                // The application may have used the databases of a dropped root without replication.
+                TreePath[] newer =
+                [
+                    .. Tree.ListDatabases()
+                        .Where(path => context.Roots.Contains(path.Root) && IsNewerDatabase(path.ToString())),
+                ];
+                await DirectorySync.ImportAsync(context with { NewerDatabases = newer }, run, moves, cancellation);
                 return true;
             });
         }

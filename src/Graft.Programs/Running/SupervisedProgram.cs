@@ -40,6 +40,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private volatile bool _hasQuorum = true;
     private Process? _process;
     private SupervisorLink? _link;
+    private HintCounters? _unreadHints;
 
     // The lease expiry as a Stopwatch timestamp, or 0 before the first lease.
     private long _leasedUntil;
@@ -159,6 +160,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// </summary>
     internal void Execute(Socket caller) => Link.Execute(caller);
 
+    /// <inheritdoc cref="SyncContext.HasUnreadHint"/>
+    internal bool HasUnreadHint(TreePath path) => _unreadHints?.MayContain(path.Bytes.Span) == true;
+
     public void Foreign(string path, string reason)
     {
         HasForeignFile = true;
@@ -180,6 +184,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
 
         _link?.Dispose();
+        _unreadHints?.Dispose();
 
         // A process outside the run may have received one of the pipes, so don't wait for their end indefinitely.
         await _copying
@@ -199,6 +204,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(new UnixDomainSocketEndPoint(path));
             listener.Listen();
+            _unreadHints = _options.Roots.Count > 0 ? HintCounters.Create(path) : null;
             string[] arguments =
             [
                 .. _options.Supervisor.Skip(1),
@@ -284,7 +290,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     continue;
                 case SupervisorMessage.Hint:
                     var path = new TreePath(message.Body.ToArray());
-                    Databases.Hints?.Add((FileHint)message.Header.Flags, (int)message.Header.Number, path);
+                    int process = (int)(message.Header.Number & int.MaxValue);
+                    Databases.Hints?.Add((FileHint)message.Header.Flags, process, path);
+                    _unreadHints?.Remove((uint)(message.Header.Number >> 32));
                     break;
                 case SupervisorMessage.Barrier:
                     _ = DecideBarrierAsync(message.Header.Number);

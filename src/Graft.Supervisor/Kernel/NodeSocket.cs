@@ -24,13 +24,19 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
 
     // Complete messages that must not be dropped, and that didn't fit into the buffer.
     private readonly Queue<byte[]> _backlog = [];
+    private readonly HintCounters? _unreadHints;
     private int _sent;
     private int _written;
     private int _received;
     private int _unacknowledged;
     private ulong _number;
 
-    internal NodeSocket(string path) => _socket.Connect(new UnixDomainSocketEndPoint(path));
+    internal NodeSocket(string path)
+    {
+        // The node deletes the file once it has accepted the connection.
+        _unreadHints = HintCounters.TryOpen(path);
+        _socket.Connect(new UnixDomainSocketEndPoint(path));
+    }
 
     public bool IsWindowFull => _unacknowledged >= PagesMessage.Window;
 
@@ -45,7 +51,11 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>Whether the node has closed the connection.</summary>
     internal bool IsClosed { get; private set; }
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _socket.Dispose();
+        _unreadHints?.Dispose();
+    }
 
     public ulong TakeNumber() => ++_number;
 
@@ -213,8 +223,19 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     internal void SendFound(Finding finding, string text) => PostText(SupervisorMessage.Found, (ulong)finding, text);
 
     /// <summary>Reports what a process is about to do with the file at a path of the replicated tree.</summary>
-    internal void SendHint(HintKind hint, int process, ReadOnlySpan<byte> treePath) =>
-        Post(new MessageHeader(0, (byte)SupervisorMessage.Hint, 0, (ushort)hint, (ulong)process), treePath);
+    /// <param name="hint">The operation.</param>
+    /// <param name="process">The process.</param>
+    /// <param name="treePath">The file.</param>
+    /// <param name="isCounted">Whether the node must know of the hint before it has read it.</param>
+    internal void SendHint(HintKind hint, int process, ReadOnlySpan<byte> treePath, bool isCounted = false)
+    {
+        // The file may have another name by the time that the node sends it, so all links share a counter.
+        ulong counter = isCounted ? _unreadHints?.Add(hint == HintKind.Linked ? [] : treePath) ?? 0 : 0;
+        Post(
+            new MessageHeader(0, (byte)SupervisorMessage.Hint, 0, (ushort)hint, (counter << 32) | (uint)process),
+            treePath
+        );
+    }
 
     /// <summary>Reports why the supervisor failed, or why the application could not be started.</summary>
     internal void SendFailed(string reason) => PostText(SupervisorMessage.Failed, 0, reason);

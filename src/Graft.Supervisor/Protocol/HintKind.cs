@@ -18,6 +18,12 @@ internal enum HintKind : ushort
     Promoted = 5,
     Released = 6,
 
-    /// <summary>The process calls <c>ftruncate</c> on the file.</summary>
+    /// <summary>The process calls <c>truncate</c> or <c>ftruncate</c> on the file.</summary>
     Truncating = 7,
+
+    /// <summary>
+    /// The path is the source or the target of a new hard link. Instead of a process ID, the hint has the lower 31 bits
+    /// of the inode number. The path is empty if it isn't replicated.
+    /// </summary>
+    Linked = 8,
 }

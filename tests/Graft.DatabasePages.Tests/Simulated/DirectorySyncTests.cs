@@ -4,7 +4,7 @@ using Graft.Swarm;
 namespace Graft.DatabasePages.Tests.Simulated;
 
 /// <summary>Directed scenarios on the simulator's model of a replicated directory.</summary>
-public sealed class DirectorySyncTests : IAsyncLifetime
+public sealed partial class DirectorySyncTests : IAsyncLifetime
 {
     private const int Small = 16 << 10;
 
@@ -74,6 +74,8 @@ public sealed class DirectorySyncTests : IAsyncLifetime
         await CommitAsync();
         _sync.Add(FileHint.OpenedToAppend, 100, TreePath.Of(log.Path));
         log.Descriptors.Add(new ModelDescriptor(log, isAppend: true) { Processes = { 100 } });
+        _sync.Add(FileHint.Synced, 100, TreePath.Of(log.Path));
+        await CommitAsync();
         _files.Write(log, [.. log.Data.AsSpan(0, 9 * Small), (byte)(isEdited ? 2 : 1), .. log.Data.AsSpan(9 * Small)]);
         _sync.Add(FileHint.Synced, 100, TreePath.Of(log.Path));
         await CommitAsync();
@@ -248,6 +250,94 @@ public sealed class DirectorySyncTests : IAsyncLifetime
         await CommitAsync();
 
         Assert.InRange(rotations, 3, 12);
+    }
+
+    [Fact]
+    public async Task More_files_than_one_log_entry_holds_rotate_their_names_atomically()
+    {
+        (ModelInode File, string OldPath)[] files = [.. Enumerable.Range(0, 100).Select(Add)];
+        await CommitAsync();
+
+        _files.Rename(files[0].File, _files.Root, "spare");
+        for (int i = 1; i <= files.Length; i++)
+        {
+            _files.Rename(files[i % files.Length].File, _files.Root, files[i - 1].OldPath["r/".Length..]);
+        }
+
+        _files.Report(FileEventKind.Overflow, "r");
+
+        await CommitKeepingAsync(files);
+
+        (ModelInode, string) Add(int number)
+        {
+            ModelInode file = Write(_files.Root, [1, (byte)number], $"{number}".PadLeft(TreePath.NameBytesMax, '0'));
+            return (file, file.Path);
+        }
+    }
+
+    [Fact]
+    public async Task A_file_that_moves_into_a_scanned_directory_without_a_watch_stays_in_the_tree()
+    {
+        _files.WatchLimit = 1;
+        (ModelInode first, ModelInode second) = (AddDirectory("a"), AddDirectory("b"));
+        ModelInode file = Write(second, [1]);
+        await CommitAsync();
+        List<string> listed = [];
+
+        _files.Listing = path =>
+        {
+            listed.Add(path);
+            if (listed is ["r/a", "r/b"])
+            {
+                _files.Rename(file, first, "file");
+            }
+        };
+
+        await CommitKeepingAsync((file, "r/b/file"));
+        Assert.Equal("r/a/file", file.Path);
+    }
+
+    [Fact]
+    public async Task A_commit_fails_and_nothing_is_deleted_if_a_file_evades_every_scan_without_watches()
+    {
+        _files.WatchLimit = 1;
+        (ModelInode first, ModelInode second) = (AddDirectory("a"), AddDirectory("b"));
+        ModelInode file = Write(second, [1]);
+        await CommitAsync();
+
+        _files.Listing = path =>
+        {
+            if (path == file.Parent!.Path)
+            {
+                _clock.Advance(TimeSpan.FromMilliseconds(10));
+                _files.Rename(file, file.Parent == first ? second : first, "file");
+            }
+        };
+        Task<string?> barrier = _sync.WaitAsync(CancellationToken.None).AsTask();
+        await _sync.WorkAsync(CancellationToken.None);
+
+        Assert.Contains("fs.inotify.max_user_watches", await barrier, StringComparison.Ordinal);
+        Assert.Equal(file.Data, _log.Read("r/b/file"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Exchanged_files_stay_in_the_tree_however_the_two_events_arrive(bool isLate)
+    {
+        (ModelInode a, ModelInode b) = (WriteLarge(_files.Root, "a"), WriteLarge(_files.Root, "b"));
+        ModelInode unrelated = Write(AddDirectory("d"), [1]);
+        await CommitAsync();
+
+        Action? secondHalf = _files.Exchange(a, b);
+        _files.Rename(unrelated, unrelated.Parent!, "renamed");
+        _files.Listing = _ => Interlocked.Exchange(ref secondHalf, null)?.Invoke();
+        if (!isLate)
+        {
+            _files.Listing("r");
+        }
+
+        await CommitKeepingAsync((a, "r/a"), (b, "r/b"));
     }
 
     // Checks after every log entry that the tree has each file at its old path or its present one.

@@ -31,6 +31,8 @@ public sealed class FileWorldTests
     [InlineData(1005)]
     [InlineData(1599)]
     [InlineData(1605)]
+    [InlineData(3810)]
+    [InlineData(4737)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]

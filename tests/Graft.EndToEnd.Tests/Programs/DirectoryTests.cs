@@ -9,7 +9,12 @@ public sealed class DirectoryTests
     private const string Upload = """
         import hashlib, os, sqlite3, sys
         db = sqlite3.connect('site/app.db')
+        draft = os.open('site', os.O_TMPFILE | os.O_WRONLY)
+        os.link(f'/proc/self/fd/{draft}', 'linked', dst_dir_fd=os.open('site', os.O_RDONLY))
         db.execute('CREATE TABLE uploads(path, hash)')
+        os.write(draft, b'late')
+        os.close(draft)
+        db.execute('INSERT INTO uploads VALUES (?, ?)', ('site/linked', hashlib.sha256(b'late').hexdigest()))
         def save(path, megabytes):
             os.makedirs(os.path.dirname(path), exist_ok=True)
             digest = hashlib.sha256()
@@ -72,7 +77,7 @@ public sealed class DirectoryTests
             machines.Remove(leader);
             (_, string found) = await RunPythonAsync(machines, [Check], bound.Token);
 
-            Assert.Equal($"{files + 1} adopted False", found.Trim());
+            Assert.Equal($"{files + 2} adopted False", found.Trim());
         }
         finally
         {

@@ -11,7 +11,7 @@ namespace Graft.Programs.Tests.Directories;
 
 /// <summary>Replicated directories on the real file system, with real inotify events.</summary>
 [SupportedOSPlatform("linux")]
-public sealed class ProgramDirectoriesTests : IAsyncLifetime
+public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
 {
     private const int Large = 3 << 20;
 

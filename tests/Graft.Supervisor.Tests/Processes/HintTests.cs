@@ -60,6 +60,38 @@ public sealed class HintTests : IDisposable
     }
 
     [Fact]
+    public void Links_and_opens_of_existing_files_are_counted_and_a_link_reports_its_inode()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-B",
+            "-c",
+            """
+            import os
+            for name in ["once", "twice", "twice"]: open("current/" + name, "w").close()
+            os.truncate("current/once", 0)
+            os.link("current/once", "outside")
+            draft = os.open("current", os.O_TMPFILE | os.O_WRONLY)
+            os.link(f"/proc/self/fd/{draft}", "upload", dst_dir_fd=os.open("current", os.O_RDONLY))
+            print(os.fstat(draft).st_ino % 2**31)
+            """
+        );
+
+        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
+
+        Assert.Equal(
+            ["Truncating site/once", "Linked site/once", "Linked ", "Linked site/upload"],
+            node.Hints.Skip(3).Select(static hint => $"{hint.Kind} {hint.Path}")
+        );
+        Assert.Equal(node.Output, $"{node.HintProcess}\n");
+        HintCounters unread = node.UnreadHints!;
+        Assert.Equal(
+            (false, true, true),
+            (unread.MayContain("site/once"u8), unread.MayContain("site/twice"u8), unread.MayContain([]))
+        );
+    }
+
+    [Fact]
     [Trait("Tier", "All")]
     public void A_file_that_might_become_a_database_causes_no_close_event_while_it_is_being_written()
     {

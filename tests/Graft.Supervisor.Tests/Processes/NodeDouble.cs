@@ -55,6 +55,7 @@ internal sealed class NodeDouble : IDisposable
         File.Delete(path);
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
+        UnreadHints = user is null && options?.Contains("--files") == true ? HintCounters.Create(path) : null;
         TypedLine.OpenToAll(path);
         (_copies, _isOldNode) = (copies, protocol == 1);
         string[] replicated = [.. copies.Where(static copy => copy.Value.Exists).Select(static copy => copy.Key)];
@@ -120,6 +121,9 @@ internal sealed class NodeDouble : IDisposable
     internal List<string> Log { get; } = [];
 
     internal IReadOnlyList<(HintKind Kind, string Path)> Hints { get; private set; } = [];
+
+    /// <summary>The counters of the hints, which this object never decrements. Null without directories.</summary>
+    internal HintCounters? UnreadHints { get; }
 
     /// <summary>The process of the latest hint.</summary>
     internal ulong HintProcess { get; private set; }
@@ -194,6 +198,7 @@ internal sealed class NodeDouble : IDisposable
         _process.Dispose();
         _node.Dispose();
         _listener.Dispose();
+        UnreadHints?.Dispose();
     }
 
     internal void Send(NodeMessage kind, ushort flags, ulong number)
@@ -339,7 +344,7 @@ internal sealed class NodeDouble : IDisposable
                 _byPosition[message.Database].PageSize = database.PageSize;
                 break;
             case SupervisorMessage.Hint:
-                (HintProcess, CommitsAtHint) = (message.Number, Commits);
+                (HintProcess, CommitsAtHint) = (message.Number & uint.MaxValue, Commits);
                 Hints = [.. Hints, ((HintKind)message.Flags, Encoding.UTF8.GetString(body))];
                 break;
             case SupervisorMessage.Failed or SupervisorMessage.Foreign:

@@ -61,7 +61,7 @@ internal sealed partial class FileWorld
             }
 
             Note($"early hint {message.Hint} {message.Path}");
-            run.Sync.Add(message.Hint, 100, TreePath.Of(message.Path));
+            run.Sync.Add(message.Hint, message.Number, TreePath.Of(message.Path));
         }
 
         commits.ForEach(run.Application.Messages.Enqueue);

@@ -17,7 +17,8 @@ namespace Graft.Swarm;
 internal sealed partial class FileWorld
 {
     private const int Runs = 4;
-    private const int CallsMax = 200_000;
+    private const int CallsMax = 400_000;
+    private const int QuietCalls = 1000;
 
     // An application waits for its commits, so it can't produce them faster than the node decides them.
     private const int RoundsMax = 30;
@@ -137,8 +138,8 @@ internal sealed partial class FileWorld
         {
             SettingsVersions = _settings,
             DatabaseShare = _databases,
-            IsCommitWaiting = () => _run?.Waiting is not null,
         };
+        sync.HasUnreadHint = application.HasUnreadHint;
         rebuilt.ForEach(application.AddDatabase);
         sync.IdentifyDatabases();
         _run = new ActiveRun(active, sync, application, run);
@@ -185,7 +186,6 @@ internal sealed partial class FileWorld
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
         }
 
-        run.Application.MayRename = run.Machine.Files.WatchLimit == int.MaxValue;
         Deliver();
         _clock.Advance(
             TimeSpan.FromMilliseconds(
@@ -197,7 +197,6 @@ internal sealed partial class FileWorld
         );
         Array.ForEach(_machines, static machine => machine.Context!.Manifest.Heartbeat(machine.Context.NowNs));
         await WorkAsync(run, run.Sync.Poll());
-        run.Application.MayRename = true;
         if (_random.Chance(100))
         {
             Mirror(standby, isFull: false);
@@ -223,7 +222,6 @@ internal sealed partial class FileWorld
 
     private async Task WorkAsync(ActiveRun run, bool isDue)
     {
-        run.Application.MayRename = run.Machine.Files.WatchLimit == int.MaxValue;
         for (; isDue || run.Waiting is not null || run.Application.Messages.Count > 0; isDue = false)
         {
             Note("work");
@@ -245,7 +243,10 @@ internal sealed partial class FileWorld
     private void Interleave(bool isLocked)
     {
         ModelCheck.True(++_calls < CallsMax, "every round must end");
-        if (_random.Chance(_interleaving) && _run!.Rounds < RoundsMax)
+
+        // Passes without watches need quiet periods.
+        bool isQuiet = _run!.Machine.Files.WatchLimit != int.MaxValue && _calls / QuietCalls % 2 == 1;
+        if (_random.Chance(_interleaving) && _run.Rounds < RoundsMax && !isQuiet)
         {
             _run.Application.Step();
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
@@ -275,7 +276,7 @@ internal sealed partial class FileWorld
             else
             {
                 Note($"hint {message.Hint} {message.Path}");
-                run.Sync.Add(message.Hint, 100, TreePath.Of(message.Path));
+                run.Sync.Add(message.Hint, message.Number, TreePath.Of(message.Path));
             }
         }
 
@@ -295,7 +296,10 @@ internal sealed partial class FileWorld
         string? failure = barrier.Result;
 #pragma warning restore VSTHRD002
         Note(failure ?? "confirmed");
-        ModelCheck.True(failure is null || HasFaults, $"a barrier must not fail without a fault: {failure}");
+
+        // Without watches, a round gives up if the application keeps changing the directories.
+        bool mayFail = HasFaults || (_interleaving > 0 && run.Machine.Files.WatchLimit != int.MaxValue);
+        ModelCheck.True(failure is null || mayFail, $"a barrier must not fail without a fault: {failure}");
         Commits += failure is null ? 1 : 0;
         foreach (FileDependency file in failure is null ? files : [])
         {

@@ -47,16 +47,16 @@ internal sealed partial class ModelApplication
     /// <summary>Every version of <see cref="Settings"/>.</summary>
     internal required List<byte[]> SettingsVersions { get; init; }
 
-    /// <summary>
-    /// Whether renames are allowed. Without watches, Graft can't follow those that race with its scan.
-    /// </summary>
-    internal bool MayRename { get; set; } = true;
-
     /// <summary>The share of the steps that concern databases in the directory, per thousand.</summary>
     internal int DatabaseShare { get; init; }
 
-    /// <summary>Returns whether the node has received a commit that it hasn't decided yet.</summary>
-    internal Func<bool> IsCommitWaiting { get; init; } = static () => false;
+    /// <summary>Returns whether the node has yet to process a hint that the supervisor counts.</summary>
+    internal bool HasUnreadHint(TreePath path) =>
+        Messages.Any(message =>
+            path.IsEmpty
+                ? message.Hint == FileHint.Linked
+                : message.Hint is FileHint.Opened or FileHint.OpenedToAppend && TreePath.Of(message.Path) == path
+        );
 
     internal void Step()
     {
@@ -68,6 +68,9 @@ internal sealed partial class ModelApplication
 
         switch (_random.Next(0, 99))
         {
+            case < 1:
+                Link();
+                break;
             case < 13:
                 Open();
                 break;
@@ -86,7 +89,7 @@ internal sealed partial class ModelApplication
             case < 62:
                 Create(_random.Chance(800) ? LocalKind.Directory : LocalKind.Link);
                 break;
-            case < 76 when MayRename:
+            case < 76:
                 Rename();
                 break;
             case < 80:
@@ -96,7 +99,7 @@ internal sealed partial class ModelApplication
                 _note($"chmod {inode.Path}");
                 _files.SetAttributes(inode, inode.Attributes with { Mode = (ushort)_random.Next(0x1C0, 0x1FF) });
                 break;
-            case < 89 when MayRename:
+            case < 89:
                 UpdateSettings();
                 break;
             default:
@@ -111,6 +114,10 @@ internal sealed partial class ModelApplication
     {
         _open.ForEach(descriptor => _files.Close(descriptor, Main));
         _inherited.ForEach(descriptor => _files.Close(descriptor, Child));
+        foreach (ModelInode inode in _files.Root.Walk())
+        {
+            inode.IsLinked = false;
+        }
     }
 
     private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(0, items.Count - 1)];
@@ -168,17 +175,12 @@ internal sealed partial class ModelApplication
     private void Open()
     {
         ModelInode? file = _random.Chance(500) ? PickInode() : Create(LocalKind.File);
-
-        // Graft can't tell this from a file that was never closed: the close has no event, and the commit overtakes the
-        // hint of the new open (docs/internals/directories.md).
-        if (
-            file is { Kind: LocalKind.File, IsSqlite: false }
-            && !(_inherited.Exists(each => each.File == file) && (Messages.Count > 0 || IsCommitWaiting()))
-        )
+        if (file is { Kind: LocalKind.File, IsSqlite: false })
         {
-            // Mixing both kinds of descriptor is another known gap.
-            bool isAppend = file.Descriptors.FirstOrDefault()?.IsAppend ?? _random.Chance(300);
-            ModelDescriptor descriptor = Open(file, isAppend);
+            ModelDescriptor descriptor = Open(
+                file,
+                _random.Chance(file.Descriptors.Exists(static each => each.IsAppend) ? 700 : 300)
+            );
             if (!descriptor.IsAppend && _random.Chance(300))
             {
                 Change(file, [], 0);
@@ -190,7 +192,25 @@ internal sealed partial class ModelApplication
     {
         _note($"open {file.Path}{(isAppend ? " to append" : "")}");
         Hint(isAppend ? FileHint.OpenedToAppend : FileHint.Opened, file.Path);
-        var descriptor = new ModelDescriptor(file, isAppend) { Processes = { Main } };
+        return AddDescriptor(file, isAppend);
+    }
+
+    // Gives a name to a file that was opened with O_TMPFILE. Beyond the limit on watches, Graft only warns of that.
+    private void Link()
+    {
+        if (_files.WatchLimit == int.MaxValue && Create(LocalKind.File) is { } file)
+        {
+            _note($"link {file.Path}");
+            file.IsLinked = true;
+            Messages.Enqueue(new ModelMessage(FileHint.Linked, file.Path) { Number = (int)file.Number });
+            AddDescriptor(file, isAppend: false);
+        }
+    }
+
+    private ModelDescriptor AddDescriptor(ModelInode file, bool isAppend)
+    {
+        int number = Enumerable.Range(3, _open.Count + 1).First(free => !_open.Exists(each => each.Number == free));
+        var descriptor = new ModelDescriptor(file, isAppend) { Number = number, Processes = { Main } };
         file.Descriptors.Add(descriptor);
         _open.Add(descriptor);
         return descriptor;
@@ -223,12 +243,7 @@ internal sealed partial class ModelApplication
         _note($"close {descriptor.File.Path}");
         _open.Remove(descriptor);
         _files.Close(descriptor, Main);
-
-        // If the close has no event and the process has another descriptor, the file counts as still open.
-        if (descriptor.Processes.Count == 0 || !_open.Exists(other => other.File == descriptor.File))
-        {
-            Finish(descriptor.File);
-        }
+        Finish(descriptor.File);
     }
 
     private void Sync(ModelInode file)

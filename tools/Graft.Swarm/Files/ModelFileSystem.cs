@@ -42,6 +42,9 @@ internal sealed class ModelFileSystem : ILocalTree
     /// <summary>Called with the path before Graft opens a file.</summary>
     internal Action<string>? Opening { get; set; }
 
+    /// <summary>Called with the path before Graft lists a directory.</summary>
+    internal Action<string>? Listing { get; set; }
+
     /// <summary>The number of bytes that Graft has read.</summary>
     internal long ReadBytes { get; private set; }
 
@@ -52,10 +55,13 @@ internal sealed class ModelFileSystem : ILocalTree
 
     public LocalStatus Stat(TreePath path) => Resolve(path)?.Status ?? default;
 
-    public IReadOnlyList<byte[]>? List(TreePath directory) =>
-        Resolve(directory) is { Kind: LocalKind.Directory } found
+    public IReadOnlyList<byte[]>? List(TreePath directory)
+    {
+        Listing?.Invoke(directory.ToString());
+        return Resolve(directory) is { Kind: LocalKind.Directory } found
             ? [.. found.Children.Keys.Select(Encoding.UTF8.GetBytes)]
             : null;
+    }
 
     public byte[]? ReadLink(TreePath path) => Resolve(path) is { Kind: LocalKind.Link } link ? link.Data : null;
 
@@ -96,15 +102,31 @@ internal sealed class ModelFileSystem : ILocalTree
 
     public IFileWatcher CreateWatcher() => _watcher = new ModelWatcher(this);
 
-    public FileWriter? FindWriter(TreePath path, FileWriter known)
+    public FileWriter? FindWriter(TreePath path, FileWriter known) =>
+        FindWriters(path, known.Process)
+            .Select(static each => (FileWriter?)each.Writer)
+            .OrderBy(writer => writer != known)
+            .FirstOrDefault();
+
+    public IReadOnlyList<WrittenFile> FindWriters(TreePath path, int process)
     {
         Interleave?.Invoke(true);
-        return Find(path.ToString())
-            ?.Descriptors.SelectMany(static descriptor => descriptor.Processes)
-            .Where(process => known.Process == 0 || process == known.Process)
-            .Select(static process => (FileWriter?)new FileWriter(process, 3))
-            .FirstOrDefault();
+        return
+        [
+            .. (Find(path.ToString())?.Descriptors ?? []).SelectMany(descriptor =>
+                descriptor
+                    .Processes.Where(each => process == 0 || each == process)
+                    .Select(each => new WrittenFile(
+                        new FileWriter(each, descriptor.Number),
+                        descriptor.File.Status,
+                        descriptor.IsAppend
+                    ))
+            ),
+        ];
     }
+
+    public IEnumerable<ulong> ListWritten(TreePath root) =>
+        Root.Walk().Where(static inode => inode.Descriptors.Count > 0).Select(static inode => inode.Number);
 
     /// <summary>Reports a mount, an unmount or an overflow.</summary>
     internal void Report(FileEventKind kind, string path) =>
@@ -151,6 +173,23 @@ internal sealed class ModelFileSystem : ILocalTree
         Attach(inode, parent, name);
         inode.ChangedNs = _clock.FileTimeNs;
         Notify(FileEventKind.MovedTo, inode, cookie);
+    }
+
+    /// <summary>Swaps two names in a directory, and reports the first half, as <c>RENAME_EXCHANGE</c> does.</summary>
+    /// <returns>An action that reports the second half.</returns>
+    internal Action Exchange(ModelInode one, ModelInode other)
+    {
+        ModelInode parent = one.Parent!;
+        (one.Name, other.Name) = (other.Name, one.Name);
+        (parent.Children[one.Name], parent.Children[other.Name]) = (one, other);
+        ReportRename(other, one);
+        return () => ReportRename(one, other);
+
+        void ReportRename(ModelInode from, ModelInode to)
+        {
+            Notify(FileEventKind.MovedFrom, from, ++_lastCookie);
+            Notify(FileEventKind.MovedTo, to, _lastCookie);
+        }
     }
 
     internal void Delete(ModelInode inode)
@@ -218,14 +257,22 @@ internal sealed class ModelFileSystem : ILocalTree
 
     private void Notify(FileEventKind kind, ModelInode inode, uint cookie = 0)
     {
-        if (inode.Parent is { } parent)
+        bool isWrite = kind is FileEventKind.Modified or FileEventKind.Closed;
+        if (inode.Parent is { } parent && !(isWrite && inode.IsLinked))
         {
             _watcher?.Notify(kind, parent, inode, cookie);
+        }
+
+        if (inode.Kind == LocalKind.File && (isWrite || kind == FileEventKind.AttributesChanged))
+        {
+            _watcher?.NotifySelf(kind, inode);
         }
     }
 
     private sealed class OpenFile(ModelFileSystem system, ModelInode file) : ILocalFile
     {
+        internal ModelInode Inode => file;
+
         public void Dispose() { }
 
         public LocalStatus Stat()
@@ -282,10 +329,10 @@ internal sealed class ModelFileSystem : ILocalTree
                 return IFileWatcher.Missing;
             }
 
-            return _watches.TryGetValue(found, out int watch) ? watch
-                : _watches.Count < system.WatchLimit ? _watches[found] = ++_lastWatch
-                : IFileWatcher.LimitReached;
+            return Watch(found);
         }
+
+        public int Watch(ILocalFile file) => Watch(((OpenFile)file).Inode);
 
         public void Unwatch(int watch)
         {
@@ -326,6 +373,14 @@ internal sealed class ModelFileSystem : ILocalTree
             }
         }
 
+        internal void NotifySelf(FileEventKind kind, ModelInode file)
+        {
+            if (_watches.TryGetValue(file, out int watch))
+            {
+                Add(new FileEvent(kind, watch, [], IsDirectory: false, 0));
+            }
+        }
+
         internal void Add(FileEvent change)
         {
             if (_queue.Count >= system.QueueLimit)
@@ -342,5 +397,10 @@ internal sealed class ModelFileSystem : ILocalTree
                 _queue.Add(change);
             }
         }
+
+        private int Watch(ModelInode inode) =>
+            _watches.TryGetValue(inode, out int watch) ? watch
+            : _watches.Count < system.WatchLimit ? _watches[inode] = ++_lastWatch
+            : IFileWatcher.LimitReached;
     }
 }

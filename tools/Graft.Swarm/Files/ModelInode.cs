@@ -31,9 +31,15 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
     /// <summary>Whether only SQLite writes the file.</summary>
     internal bool IsSqlite { get; set; }
 
+    /// <summary>Whether the file is written through a name outside the directory, or through none.</summary>
+    internal bool IsLinked { get; set; }
+
+    /// <summary>The number of hard links, including those outside the directory.</summary>
+    internal ulong Links { get; set; } = 1;
+
     internal string Path => Parent is null ? Name : $"{Parent.Path}/{Name}";
 
-    internal LocalStatus Status => new(Kind, Number, Data.Length, Attributes, ChangedNs, 1);
+    internal LocalStatus Status => new(Kind, Number, Data.Length, Attributes, ChangedNs, Links);
 
     /// <summary>This inode and everything inside it, parents first.</summary>
     internal IEnumerable<ModelInode> Walk() => Children.Values.SelectMany(static child => child.Walk()).Prepend(this);
@@ -45,6 +51,9 @@ internal sealed class ModelDescriptor(ModelInode file, bool isAppend)
     internal ModelInode File => file;
 
     internal bool IsAppend => isAppend;
+
+    /// <summary>The descriptor number, which is reused after a close.</summary>
+    internal int Number { get; init; } = 3;
 
     /// <summary>The processes that refer to it. The close event is sent when the last one lets go.</summary>
     internal List<int> Processes { get; } = [];

@@ -12,4 +12,8 @@ internal sealed record ModelMessage(
     string Path,
     FileDependency[]? Files = null,
     ModelTransaction? Transaction = null
-);
+)
+{
+    /// <summary>The process of a hint, or the inode number for a link.</summary>
+    internal int Number { get; init; } = 100;
+}

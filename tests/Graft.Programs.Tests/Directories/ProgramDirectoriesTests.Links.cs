@@ -1,0 +1,121 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Graft.DatabasePages;
+using Graft.Supervisor;
+using Microsoft.Win32.SafeHandles;
+
+namespace Graft.Programs.Tests.Directories;
+
+// Files with several names or descriptors, and directories that were dropped.
+public sealed partial class ProgramDirectoriesTests
+{
+    [Theory]
+    [InlineData("other")]
+    [InlineData("../outside")]
+    public async Task A_commit_waits_for_a_write_through_another_hard_link(string name)
+    {
+        _first.Write("file", "old");
+        Link(_first["file"], _first[name]);
+        await _first.StartAsync();
+
+        _first.Write(name, "newer");
+        await _first.CommitAsync();
+
+        Assert.Equal("newer", ReadTree("file"));
+    }
+
+    [Fact]
+    public async Task A_commit_waits_for_a_write_through_a_name_that_is_gone()
+    {
+        await _first.StartAsync();
+        using SafeFileHandle draft = OpenToWrite("../draft");
+        FileCalls.Stat((int)draft.DangerousGetHandle(), out FileCalls.RawStatus status);
+        _first.Sync.Add(FileHint.Linked, LinkedFiles.NumberOf(status.Inode), TreePath.Of("data/upload"));
+        Link(_first["../draft"], _first["upload"]);
+        File.Delete(_first["../draft"]);
+        await _first.CommitAsync();
+
+        await RandomAccess.WriteAsync(draft, Draw(10), 0, TestContext.Current.CancellationToken);
+        await _first.CommitAsync();
+
+        Assert.Equal(Draw(10), _log.Read("data/upload"));
+    }
+
+    [Fact]
+    public void The_writers_of_a_file_are_listed_with_their_append_flags()
+    {
+        var root = new ProgramRoot("other", Path.Join(_first.Home, "other"));
+        using var tree = new LinuxLocalTree([root]);
+        byte[] path = Encoding.UTF8.GetBytes(Path.Join(root.Path, "log"));
+        using SafeFileHandle plain = File.OpenHandle(Path.Join(root.Path, "log"), FileMode.Create, FileAccess.Write);
+        int appending = FileCalls.Open(FileCalls.WorkingDirectory, path, Linux.ReadWrite | Linux.Append);
+        int reading = FileCalls.Open(FileCalls.WorkingDirectory, path, FileCalls.ReadOnly);
+
+        IReadOnlyList<WrittenFile> found = tree.FindWriters(TreePath.Of("other/log"), Environment.ProcessId);
+        Array.ForEach([appending, reading], FileCalls.Close);
+
+        Assert.Equal(
+            [((int)plain.DangerousGetHandle(), false), (appending, true)],
+            found.OrderBy(static each => each.IsAppend).Select(static each => (each.Writer.Descriptor, each.IsAppend))
+        );
+    }
+
+    [Fact]
+    public void The_holes_that_ZFS_reports_are_not_trusted()
+    {
+        const long Zfs = 0x2FC12FC1;
+        const long Ext4 = 0xEF53;
+        using SafeFileHandle empty = OpenToWrite("empty");
+        int descriptor = (int)empty.DangerousGetHandle();
+
+        (long, long) found = (FileCalls.FindData(descriptor, 5, Zfs), FileCalls.FindData(descriptor, 5, Ext4));
+
+        Assert.Equal((5, long.MaxValue), found);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_database_of_a_directory_that_is_added_again_is_imported_only_if_it_is_newer(bool isNewer)
+    {
+        await _first.StartAsync();
+        _first.Hint(FileHint.Promoted, "app.db");
+        await CommitPageAsync("data/app.db");
+        await _first.StopAsync();
+
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+        _first.Write("app.db", "while dropped");
+        _first.Write("app.db-wal", "its last commits");
+        _first.Directories.IsNewerDatabase = name => isNewer && name == "data/app.db";
+        await _first.StartAsync();
+
+        Assert.Equal(isNewer ? ["app.db File", "app.db-wal File"] : ["app.db Database"], ListTree());
+        Assert.Equal(isNewer, ReadTree("app.db") == "while dropped");
+    }
+
+    [Fact]
+    public async Task A_restored_directory_no_longer_counts_as_dropped()
+    {
+        await _first.StartAsync();
+        await _first.StopAsync();
+        PageRun run = await _log.BeginRunAsync();
+        await DroppedRoots.MarkAsync(run, _log.Machine.Tree, []);
+        TreeItem[] items = [.. TreeItem.List(_log.Machine.Tree, default)];
+        bool wasComplete = TreeMirror.IsComplete(_log.Machine.Tree, TreePath.Of("data"));
+
+        await new TreeRestore(run, _log.Machine, CancellationToken.None).ReplaceRootsAsync(
+            items,
+            items.ToDictionary(static item => item.Path, static item => item.Kind)
+        );
+
+        Assert.Equal((false, true), (wasComplete, TreeMirror.IsComplete(_log.Machine.Tree, TreePath.Of("data"))));
+    }
+
+    private static void Link(string from, string to)
+    {
+        (nint source, nint target) = (Marshal.StringToCoTaskMemUTF8(from), Marshal.StringToCoTaskMemUTF8(to));
+        nint result = Linux.Call(SystemCall.Link, source, target);
+        Array.ForEach([source, target], Marshal.FreeCoTaskMem);
+        Assert.Equal(0, result);
+    }
+}
