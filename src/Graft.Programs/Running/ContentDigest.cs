@@ -95,6 +95,21 @@ internal static class ContentDigest
         return digest;
     }
 
+    /// <summary>Computes the digest of a database in the replica.</summary>
+    internal static ulong Compute(ITreeContent database, CancellationToken cancellation)
+    {
+        ulong digest = 0;
+        byte[] page = new byte[database.Pages!.PageSize];
+        for (uint number = 1; number <= database.Pages.PageCount; number++)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            database.Read((number - 1L) * page.Length, page);
+            digest = unchecked(digest + HashPage(number, page));
+        }
+
+        return digest;
+    }
+
     /// <summary>Whether a transaction was interrupted. A journal whose header is zeroed doesn't count.</summary>
     internal static bool HasHotJournal(string path)
     {

@@ -225,6 +225,38 @@ internal sealed class ProgramFiles : IDisposable
         return true;
     }
 
+    /// <summary>
+    /// Returns whether this machine had the replica's version of a database, and the same file has changed since. A
+    /// file that is outdated, or was created again, lacks some of the replicated data.
+    /// </summary>
+    /// <remarks>
+    /// The change may have been an old backup that was copied over the file, so the replica's version is saved.
+    /// </remarks>
+    internal bool TryPrepareImport(string name, ITreeReader tree, CancellationToken cancellation)
+    {
+        if (Find(name) is not { } database || new FileInfo(database.RealPath) is not { Exists: true, Length: > 0 })
+        {
+            return false;
+        }
+
+        string path = database.RealPath;
+        ReplicatedContent content = ContentOf(database);
+        using ITreeContent? replica = tree.Open(TreePath.Of(name));
+        ulong? digest = ContentDigest.Compute(path, hashes: null, cancellation);
+        if (
+            (digest is null && !ContentDigest.HasHotJournal(path))
+            || content.Covers(path, digest)
+            || replica is not { Pages: not null }
+            || !content.IsRecordOf(path, ContentDigest.Compute(replica, cancellation))
+        )
+        {
+            return false;
+        }
+
+        _warn(SetAsideFiles.Describe(_aside.Save(Path.GetFileName(path), replica, cancellation)));
+        return true;
+    }
+
     /// <summary>Ends a run. Call this after all of the run's processes have exited.</summary>
     internal void EndRun()
     {

@@ -194,6 +194,14 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
             || IsLeftInTransaction(path, wasInterrupted: record.AsSpan(16).ContainsAnyExcept((byte)0));
     }
 
+    /// <summary>Whether the last run on this machine ended with a digest, and the file already existed then.</summary>
+    /// <returns>False if the file system doesn't record creation times.</returns>
+    internal bool IsRecordOf(string path, ulong digest) =>
+        HasRecord
+        && File.ReadAllBytes(recordPath) is { Length: RecordBytes } record
+        && digest == BinaryPrimitives.ReadUInt64LittleEndian(record)
+        && FileCalls.ReadCreationTime(Encoding.UTF8.GetBytes(path)) <= File.GetLastWriteTimeUtc(recordPath);
+
     private static bool TryReadChangeTime(string file, out DateTimeOffset changed)
     {
         FileStatus status = default;

@@ -1,3 +1,5 @@
+using Graft.DatabasePages;
+
 namespace Graft.Programs;
 
 /// <summary>
@@ -12,6 +14,9 @@ internal sealed class SetAsideFiles(string home)
     /// <summary>The suffix of a file that changed after this node last replicated it.</summary>
     internal const string NotReplicated = ".not-replicated";
 
+    // The suffix of a copy of a replicated database that an import has replaced.
+    private const string Replaced = ".replaced";
+
     // A file that lists the paths of the files that were moved aside, one per line.
     private readonly string _list = Path.Join(home, "program-files-aside");
 
@@ -22,6 +27,13 @@ internal sealed class SetAsideFiles(string home)
     /// <summary>Returns a message that explains why a file was moved aside and how to restore from that file.</summary>
     internal static string Describe(string aside)
     {
+        if (Path.GetExtension(aside).StartsWith(Replaced, StringComparison.Ordinal))
+        {
+            return "A database changed while its directory wasn't replicated, and has replaced the cluster's version, "
+                + $"which was saved as {aside}. To go back to that version, run this command on the machine that runs "
+                + $"the application: {RestoreCommand("DATABASE", aside)}. Delete the file when you no longer need it.";
+        }
+
         int suffix = Math.Max(
             aside.LastIndexOf(BeforeGraft, StringComparison.Ordinal),
             aside.LastIndexOf(NotReplicated, StringComparison.Ordinal)
@@ -63,6 +75,33 @@ internal sealed class SetAsideFiles(string home)
             File.Create(aside).Dispose();
         }
 
+        return aside;
+    }
+
+    /// <summary>Saves a replicated database in the node's data directory, and returns the copy's path.</summary>
+    internal string Save(string fileName, ITreeContent database, CancellationToken cancellation)
+    {
+        string aside = NextName(Path.Join(home, fileName), Replaced);
+        string draft = Path.Join(home, "program-files-draft");
+        using (var file = new FileStream(draft, FileMode.Create, FileAccess.Write))
+        {
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(draft, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            }
+
+            byte[] buffer = new byte[1 << 16];
+            while (database.Read(file.Position, buffer) is > 0 and int read)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                file.Write(buffer, 0, read);
+            }
+
+            file.Flush(flushToDisk: true);
+        }
+
+        File.AppendAllLines(_list, [aside]);
+        File.Move(draft, aside);
         return aside;
     }
 

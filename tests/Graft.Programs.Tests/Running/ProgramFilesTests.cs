@@ -353,6 +353,46 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.False(File.Exists(path));
     }
 
+    [Theory]
+    [InlineData("changed", true)]
+    [InlineData("unchanged", false)]
+    [InlineData("outdated", false)]
+    [InlineData("created later", false)]
+    public async Task A_file_is_newer_only_if_it_continues_the_replicated_version(string state, bool isNewer)
+    {
+        Prerequisite.RequireLinuxX64();
+        const string Name = "data/app.db";
+        string path = Path.Join(_folder.FullName, Name);
+        var log = new DirectLog(_machine);
+        await log.WriteAsync(PageCommand.Switch, TestContext.Current.CancellationToken);
+        _length = log.Last;
+        byte[] page = await CommitAsync(Name);
+        ProgramFiles files = Open();
+        files.Locate = name => Path.Join(_folder.FullName, name);
+        Make(files);
+        files.EndRun();
+        Assert.SkipWhen(
+            FileCalls.ReadCreationTime(System.Text.Encoding.UTF8.GetBytes(path)) is null,
+            "The file system doesn't record creation times."
+        );
+
+        WriteBytes(path, state == "unchanged" ? page : Transaction.DrawFirstPage(_random, 1));
+        if (state == "outdated")
+        {
+            await CommitAsync(Name);
+        }
+        else if (state == "created later")
+        {
+            string record = Directory.GetFiles(Path.Join(_folder.FullName, "program-digests")).Single();
+            File.SetLastWriteTimeUtc(record, DateTime.UnixEpoch);
+        }
+
+        Assert.Equal(isNewer, files.TryPrepareImport(Name, _machine.Tree, TestContext.Current.CancellationToken));
+        string saved = Path.Join(_folder.FullName, "app.db.replaced");
+        Assert.Equal(isNewer ? page : null, File.Exists(saved) ? ReadBytes(saved) : null);
+        Assert.Equal(isNewer, files.DescribeUnreplicated().Notes.Contains(saved, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_file_is_rebuilt_only_if_it_differs_from_the_replicated_pages()
     {
