@@ -20,6 +20,9 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
     /// <summary>Whether the replicated data may have changed.</summary>
     internal bool MayHaveChanged { get; private set; }
 
+    /// <summary>The limits of the replica's tree.</summary>
+    internal TreeLimits Limits { get; init; } = new();
+
     private ITreeReader Tree => machine.Tree;
 
     /// <summary>Returns the kind that an entry has in a backup. A root that is a file stands for a database.</summary>
@@ -94,12 +97,16 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
             }
         }
 
+        // In a full tree, the new roots must wait for the deletions.
+        TreePath[] roots = [.. kinds.Keys.Where(static path => path.IsRoot)];
+        TreePath[] added = [.. roots.Where(root => !Tree.TryFind(root, out _))];
+        TreePath[] postponed = Tree.EntryCount + added.Length > Limits.EntriesMax ? added : [];
         await AddAsync(static batch => batch.TryAddRestoring(true));
-        await MarkRootsAsync(kinds, isIncomplete: true);
+        await MarkRootsAsync(roots.Except(postponed), kinds, isIncomplete: true);
         await FlushAsync();
 
         // Deleting first keeps the tree within its limits.
-        var pending = new Stack<TreePath>(kinds.Keys.Where(static path => path.IsRoot));
+        var pending = new Stack<TreePath>(roots);
         while (pending.TryPop(out TreePath path))
         {
             if (Tree.TryFind(path, out TreeEntry entry) && KindOf(path, entry) != kinds.GetValueOrDefault(path))
@@ -115,6 +122,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
             }
         }
 
+        await MarkRootsAsync(postponed, kinds, isIncomplete: true);
         await FlushAsync();
         foreach (TreeItem item in items)
         {
@@ -122,7 +130,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         }
 
         await FlushAsync();
-        await MarkRootsAsync(kinds, isIncomplete: false);
+        await MarkRootsAsync(roots, kinds, isIncomplete: false);
         await AddAsync(static batch => batch.TryAddRestoring(false));
         await FlushAsync();
     }
@@ -135,15 +143,19 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         }
     }
 
-    private async Task MarkRootsAsync(IReadOnlyDictionary<TreePath, TreeEntryKind> kinds, bool isIncomplete)
+    private async Task MarkRootsAsync(
+        IEnumerable<TreePath> roots,
+        IReadOnlyDictionary<TreePath, TreeEntryKind> kinds,
+        bool isIncomplete
+    )
     {
-        foreach ((TreePath root, TreeEntryKind kind) in kinds.Where(static each => each.Key.IsRoot))
+        foreach (TreePath root in roots)
         {
             if (Tree.TryFind(root, out _))
             {
                 await AddAsync(batch => batch.TryAddIncomplete(root, isIncomplete));
             }
-            else if (kind == TreeEntryKind.Directory)
+            else if (kinds[root] == TreeEntryKind.Directory)
             {
                 await AddAsync(batch => batch.TryAddDirectory(root, default, isIncomplete));
             }
