@@ -13,8 +13,10 @@ internal sealed class UnreplicatedWrites(RunRoots roots, Action<Finding, string>
     /// <summary>The number of directories that are named individually. Further ones are merged into a parent.</summary>
     internal const int DirectoriesMax = 200;
 
+    /// <summary>The number of databases that are named individually.</summary>
+    internal const int DatabasesMax = 20;
+
     private const int BranchesMin = 10;
-    private const int DatabasesMax = 20;
     private const byte Slash = (byte)'/';
 
     private readonly HashSet<string> _directories = new(StringComparer.Ordinal);
@@ -37,9 +39,9 @@ internal sealed class UnreplicatedWrites(RunRoots roots, Action<Finding, string>
 
         ReadOnlySpan<byte> database = isLikeSqlite ? FindDatabase(realPath) : [];
         ReadOnlySpan<byte> directory = realPath[..Math.Max(1, slash)];
-        if (!database.IsEmpty)
+        if (!database.IsEmpty && HasRoomFor(Decode(database)))
         {
-            if (_databases.Count < DatabasesMax && Add(_databases, Decode(database)) is { } name)
+            if (Add(_databases, Decode(database)) is { } name)
             {
                 report(Finding.OtherDatabase, name);
             }
@@ -53,6 +55,10 @@ internal sealed class UnreplicatedWrites(RunRoots roots, Action<Finding, string>
 
     private static string? Add(HashSet<string> set, ReadOnlySpan<char> path) =>
         set.GetAlternateLookup<ReadOnlySpan<char>>().Add(path) ? path.ToString() : null;
+
+    // Beyond the limit, a database is reported through its directory.
+    private bool HasRoomFor(ReadOnlySpan<char> database) =>
+        _databases.Count < DatabasesMax || _databases.GetAlternateLookup<ReadOnlySpan<char>>().Contains(database);
 
     // SQLite's temporary files start with "etilqs_", and a super-journal ends with "-mj" and nine digits. Python
     // rebuilds its bytecode caches, and a large application has enough of them to crowd out all other directories.
@@ -71,7 +77,11 @@ internal sealed class UnreplicatedWrites(RunRoots roots, Action<Finding, string>
     {
         if (realPath.EndsWith("-journal"u8) || realPath.EndsWith("-wal"u8) || realPath.EndsWith("-shm"u8))
         {
-            return realPath[..realPath.LastIndexOf((byte)'-')];
+            ReadOnlySpan<byte> main = realPath[..realPath.LastIndexOf((byte)'-')];
+            if (Linux.TryExamine(Terminate(main), isLink: false, out _))
+            {
+                return main;
+            }
         }
 
         ReadOnlySpan<byte> header = "SQLite format 3\0"u8;

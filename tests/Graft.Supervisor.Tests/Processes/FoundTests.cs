@@ -69,6 +69,29 @@ public sealed class FoundTests : IDisposable
     }
 
     [Fact]
+    public void A_file_that_is_not_reported_as_a_database_is_reported_through_its_directory()
+    {
+        var found = new List<string>();
+        var writes = new UnreplicatedWrites(new RunRoots([], [], ExcludePatterns.Parse([])), (_, path) =>
+            found.Add(Path.GetRelativePath(_folder.Folder, path))
+        );
+        string[] many = [.. Enumerable.Range(0, UnreplicatedWrites.DatabasesMax).Select(static n => $"scratch/{n}.db")];
+
+        foreach (string name in (string[])["queue/event-journal", .. many, many[0], "sessions/sessions.db"])
+        {
+            string path = Path.Join(_folder.Folder, name);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllBytes(
+                path,
+                name.EndsWith(".db", StringComparison.Ordinal) ? DatabaseHeader.CreateEmpty() : []
+            );
+            writes.Add(Encoding.UTF8.GetBytes(path), exists: true, isLikeSqlite: true);
+        }
+
+        Assert.Equal(["queue", .. many, "sessions"], found);
+    }
+
+    [Fact]
     public void An_unsupervised_process_that_can_write_to_the_database_is_reported()
     {
         using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
