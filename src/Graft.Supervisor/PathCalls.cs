@@ -53,7 +53,8 @@ internal sealed class PathCalls(
 
         if (writes && TryFind(_path, open.Flags, out int database, out FileRole role))
         {
-            if ((open.Flags & Linux.Truncate) == 0 && !(isExclusive && role == FileRole.Main))
+            // SQLite opens none of these files with O_TRUNC or O_EXCL, so the caller is copying a file into place.
+            if ((open.Flags & Linux.Truncate) == 0 && !isExclusive)
             {
                 if (role == FileRole.Main && !databases.IsPromoted(database))
                 {

@@ -54,6 +54,8 @@ internal sealed partial class DatabaseGuard
         {
             _ledger.OnReplicated(header.PageSize, header.Pages);
         }
+
+        Set(Conditions.BeganWithContents, files.Length(FileRole.Main) > 0);
     }
 
     private enum Purpose
@@ -92,6 +94,9 @@ internal sealed partial class DatabaseGuard
         Committed = 16,
         RepairRefused = 32,
         Copying = 64,
+
+        /// <summary>The file wasn't empty at its promotion, so the first transaction may be a rollback.</summary>
+        BeganWithContents = 128,
     }
 
     /// <summary>
@@ -126,11 +131,17 @@ internal sealed partial class DatabaseGuard
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 
-    /// <summary>Whether the file has contents that the cluster lacks, and that no transaction is writing.</summary>
-    internal bool IsUnsent => !IsReplicated && !_journal.IsInTransaction && _files.Length(FileRole.Main) > 0;
+    /// <summary>Whether the cluster lacks the file's contents, other than a new database's first transaction.</summary>
+    internal bool IsUnsent =>
+        !IsReplicated
+        && (!_journal.IsInTransaction || Has(Conditions.BeganWithContents))
+        && _files.Length(FileRole.Main) > 0;
 
-    /// <summary>Whether the last attempt to send found a hot journal or an incomplete file.</summary>
-    internal bool IsUnsendable => Has(Conditions.NothingToSend);
+    /// <summary>Whether the file is incomplete, or has a hot journal that no process is rolling back.</summary>
+    internal bool IsUnsendable =>
+        _journal.IsInTransaction
+            ? _files.FindLock(SqliteLock.Database) == LockKind.None
+            : Has(Conditions.NothingToSend);
 
     /// <summary>Whether the cluster has ever rejected a repair or a first send.</summary>
     internal bool WasRepairRefused => Has(Conditions.RepairRefused) || _repairAt > 0;

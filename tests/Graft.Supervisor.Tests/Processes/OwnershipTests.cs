@@ -357,6 +357,10 @@ public sealed class OwnershipTests : IDisposable
 
     [Theory]
     [InlineData("echo hot > app.db-journal; cp template.db app.db", "app.db has a hot journal")]
+    [InlineData(
+        "cp template.db app.db; python3 sql.py app.db \"drop table template\"; cp sql.py app.db-journal",
+        "app.db has a hot journal"
+    )]
     [InlineData("head -c 4096 template.db > app.db", "app.db is not a complete SQLite database")]
     public void A_command_fails_if_it_leaves_a_database_that_cannot_be_sent(string command, string reason)
     {
@@ -368,8 +372,40 @@ public sealed class OwnershipTests : IDisposable
 
         Assert.NotEqual(0, copy.WaitForExitCode());
         Assert.Contains(reason, copy.ReadAll().Errors, StringComparison.Ordinal);
+        int before = node.Commits;
         using var repair = new TypedLine(node, _folder.Folder, "$GRAFT sh -c 'rm -f app.db-*; cp template.db app.db'");
-        Assert.Equal((0, 1), (repair.WaitForExitCode(), node.Commits));
+        Assert.Equal((0, before + 1), (repair.WaitForExitCode(), node.Commits));
+    }
+
+    [Fact]
+    public void A_command_fails_if_the_rollback_of_a_copied_database_is_not_replicated()
+    {
+        _folder.Type(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            c = sqlite3.connect("crashed.db", isolation_level=None)
+            c.executescript("create table t as select zeroblob(500000) a; pragma cache_size=1")
+            c.executescript("begin; update t set a = randomblob(500000)")
+            os._exit(0)
+            """
+        );
+        using NodeDouble node = _folder.Start("sh", "-c", "echo ready; read line");
+        node.WaitFor(() => node.Output == "ready\n");
+        node.Hold(true);
+        using var copy = new TypedLine(
+            node,
+            _folder.Folder,
+            "$GRAFT sh -c 'cp crashed.db-journal app.db-journal; cp crashed.db app.db; "
+                + "python3 sql.py app.db \"select 1 from t\" & read line; kill -9 $!; wait'"
+        );
+        node.WaitFor(() => node.Held == 1);
+
+        copy.Type("kill the process that rolls back");
+
+        Assert.NotEqual(0, copy.WaitForExitCode());
+        Assert.Contains("app.db has a hot journal", copy.ReadAll().Errors, StringComparison.Ordinal);
     }
 
     [Fact]
