@@ -189,6 +189,6 @@ internal sealed class HttpProxy : IAsyncDisposable
     {
         ProgramStream program = await AppProxy.ConnectAsync(_locator, _rule.ProgramPort, _time, cancellation);
         program.MustRespond = true;
-        return program;
+        return new Http10CloseStream(program);
     }
 }

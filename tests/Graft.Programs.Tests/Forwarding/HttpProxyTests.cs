@@ -166,6 +166,21 @@ public sealed class HttpProxyTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_connection_to_an_HTTP_1_0_application_is_not_reused()
+    {
+        var program = new Http10Program();
+        _parts.Add(program);
+        string door = await OpenAsync(program.Port);
+
+        for (int i = 0; i < 3; i++)
+        {
+            using HttpResponseMessage answer = await _caller.PostAsync(new Uri(door), content: null, Cancellation);
+
+            Assert.Equal("done", await answer.Content.ReadAsStringAsync(Cancellation));
+        }
+    }
+
+    [Fact]
     public async Task A_body_that_the_program_asks_for_is_sent()
     {
         string seen = "";
