@@ -15,7 +15,13 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     internal bool IsHealthy => Word == "HEALTHY";
 
     /// <summary>The number of additional voters that can fail without stopping writes.</summary>
-    internal int CanLose => Math.Max(0, Up - Needed);
+    internal int CanLose => Math.Min(Math.Max(0, Up - Needed), GroupsCanLose ?? int.MaxValue);
+
+    /// <summary>The lowest fault tolerance among the other groups, or null if there are none.</summary>
+    internal int? GroupsCanLose { get; init; }
+
+    /// <summary>The number of other groups that have a problem that the default group doesn't have.</summary>
+    internal int TroubledGroups { get; init; }
 
     /// <summary>
     /// The number of members that report that they have stopped applying writes or have diverged from the others.
@@ -32,7 +38,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// <summary>Computes the cluster's health, including the state that each member reports.</summary>
     internal static ClusterHealth Of(MembersView view, MemberHealth vitals)
     {
-        ClusterHealth health = Of(view);
+        ClusterHealth health = Of(view, vitals.Groups);
         int troubled = 0;
         bool isAnyWell = false;
         foreach (MemberView member in view.Members)
@@ -48,10 +54,35 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
             {
                 Troubled = troubled,
                 Word =
-                    !health.HasQuorum ? health.Word
+                    !health.HasQuorum || health.Word == "NO LEADER" ? health.Word
                     : isAnyWell ? "DEGRADED"
                     : "HALTED",
             };
+    }
+
+    /// <summary>Computes the health of the weakest group. The voter counts are those of the default group.</summary>
+    internal static ClusterHealth Of(MembersView view, OtherGroups groups) =>
+        groups.Led.Count + groups.Leaderless.Count == 0 ? Of(view) : OfWeakest(view, groups);
+
+    private static ClusterHealth OfWeakest(MembersView view, OtherGroups groups)
+    {
+        ClusterHealth health = Of(view);
+        bool isAnyLeaderless = groups.Leaderless.Count > 0 || groups.Led.Any(static row => !Of(row.View).HasQuorum);
+        int troubled = GroupFinding
+            .Of(view, groups)
+            .Where(static finding => finding.Level == CheckLevel.Fail)
+            .SelectMany(static finding => finding.Groups)
+            .Distinct()
+            .Count();
+        return health with
+        {
+            GroupsCanLose = isAnyLeaderless ? 0 : groups.Led.Min(static row => Of(row.View).CanLose),
+            TroubledGroups = troubled,
+            Word =
+                !health.HasQuorum || troubled == 0 ? health.Word
+                : isAnyLeaderless ? "NO LEADER"
+                : "DEGRADED",
+        };
     }
 
     /// <summary>Whether a quorum of voters responds.</summary>
@@ -85,6 +116,8 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
         + (Word is "HEALTHY" or "DEGRADED" ? $"tolerates {Words.Count(CanLose, "failure")}" : $"{Needed} needed")
         + Trouble;
 
-    /// <summary>A status line suffix with the <see cref="Troubled"/> count, or empty if the count is zero.</summary>
-    internal string Trouble => Troubled == 0 ? "" : $", {Troubled} reporting errors";
+    /// <summary>A status line suffix that counts the troubled members and groups, or empty if there are none.</summary>
+    internal string Trouble =>
+        (Troubled == 0 ? "" : $", {Troubled} reporting errors")
+        + (TroubledGroups == 0 ? "" : $", problems in {Words.Count(TroubledGroups, "group")}");
 }

@@ -15,6 +15,9 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>The members that are up, and without whose reports the cluster's health is unknown.</summary>
     internal IReadOnlyList<MemberView> Unreported { get; init; } = [];
 
+    /// <summary>The application's other Raft groups, if they were queried.</summary>
+    internal OtherGroups Groups { get; init; } = OtherGroups.None;
+
     /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>

@@ -34,6 +34,7 @@ internal static class ClusterChecks
     )
     {
         MembersView view;
+        OtherGroups groups;
         try
         {
             view = await connection.CallAsync(
@@ -41,6 +42,7 @@ internal static class ClusterChecks
                 (client, cancel) => client.Roster.ListAsync(default, cancel),
                 cancellation
             );
+            groups = await OtherGroups.QueryAsync(run, view, cancellation);
         }
         catch (FailureException failed) when (failed.Failure.Code is FailureCode.NoQuorum or FailureCode.Unreachable)
         {
@@ -48,16 +50,23 @@ internal static class ClusterChecks
             return false;
         }
 
-        AddMembers(checks, view, run.Seeds.CommandSuffix);
+        AddMembers(checks, view, run.Seeds.CommandSuffix, groups);
         return await AddNodesAsync(checks, run, view, backupAge, cancellation);
     }
 
     /// <param name="checks">Receives the results.</param>
     /// <param name="view">The members.</param>
     /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
-    internal static void AddMembers(Checks checks, MembersView view, string commandSuffix = "")
+    /// <param name="groups">The application's other Raft groups, or null if there are none.</param>
+    internal static void AddMembers(
+        Checks checks,
+        MembersView view,
+        string commandSuffix = "",
+        OtherGroups? groups = null
+    )
     {
-        ClusterHealth health = ClusterHealth.Of(view);
+        groups ??= OtherGroups.None;
+        ClusterHealth health = ClusterHealth.Of(view, groups);
         checks.Add(
             CheckLevel.Ok,
             $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} is the "
@@ -70,9 +79,15 @@ internal static class ClusterChecks
             health.CanLose > 0 ? ""
                 : health.Voters < 3
                     ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
+                : health.Up > health.Needed ? "the groups below tolerate fewer failures than the default group"
                 : "one more failure stops all writes",
             health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""
         );
+        foreach (GroupFinding finding in GroupFinding.Of(view, groups))
+        {
+            checks.Add(finding.Level, finding.Text, finding.Advice, finding.Command + commandSuffix);
+        }
+
         if (health.Voters > 2 && health.Voters % 2 == 0)
         {
             checks.Add(

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
 using Graft.Network;
@@ -29,7 +30,18 @@ internal static class StatusText
             : Advice(view, commandSuffix) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
         return $"{cluster}  {ClusterHealth.Of(view, vitals)}\n\n{MembersText.Table(view, vitals, shape)}\n"
-            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{advice}";
+            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Groups(view, vitals, commandSuffix)}{advice}";
+    }
+
+    private static string Groups(MembersView view, MemberHealth vitals, string commandSuffix)
+    {
+        var text = new StringBuilder();
+        foreach (GroupFinding finding in GroupFinding.Of(view, vitals.Groups))
+        {
+            text.Append($"{finding.Text}\nnext: {finding.Advice}: {finding.Command}{commandSuffix}\n");
+        }
+
+        return text.ToString();
     }
 
     /// <summary>
@@ -109,6 +121,13 @@ internal static class StatusText
             if (vitals.Unreported.Count > 0)
             {
                 json.WriteNumber("unreportedMembers", vitals.Unreported.Count);
+            }
+
+            if (GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings)
+            {
+                json.WriteStartArray("groupProblems");
+                findings.ForEach(finding => json.WriteStringValue(finding.Text));
+                json.WriteEndArray();
             }
 
             HealthFormatter.WriteJson(json, view, vitals);

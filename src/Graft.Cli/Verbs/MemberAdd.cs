@@ -61,6 +61,7 @@ internal static class MemberAdd
             return await MemberChange.RunAsync(
                 run,
                 connection,
+                await OtherGroups.QueryAsync(run, view, cancellation),
                 description,
                 request,
                 run.Typed.GetValue(dryRun),

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft.Cli;
@@ -59,11 +60,16 @@ internal static class MemberChange
                 (client, cancel) => client.Roster.ListAsync(default, cancel),
                 cancellation
             );
-            MemberView member = NodeNames.FindMember(view, run.Typed.GetValue(target)!);
-            (string summary, MembersRequest request) = change(NodeNames.Distinct(view, member), run.Typed);
+            OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
+            MemberView member = GroupChange.FindMember(view, groups, run.Typed.GetValue(target)!);
+            (string summary, MembersRequest request) = change(
+                NodeNames.Distinct(groups.WithAllMembers(view), member),
+                run.Typed
+            );
             return await RunAsync(
                 run,
                 connection,
+                groups,
                 summary,
                 request,
                 run.Typed.GetValue(dryRun),
@@ -73,10 +79,14 @@ internal static class MemberChange
         });
     }
 
-    /// <summary>Plans and applies a change. Asks for confirmation first if the change is risky.</summary>
+    /// <summary>
+    /// Plans a change and applies it to every group that needs it. Asks for confirmation first if the change is risky
+    /// for any group.
+    /// </summary>
     internal static async Task<int> RunAsync(
         Invocation run,
         Connection connection,
+        OtherGroups groups,
         string summary,
         MembersRequest request,
         bool isDryRun,
@@ -89,7 +99,95 @@ internal static class MemberChange
             (client, cancel) => client.Roster.PlanAsync(request, default, cancel),
             cancellation
         );
-        plan = plan with
+
+        // An earlier change may have covered only the default group.
+        bool skipsDefault =
+            !GroupChange.IsNeeded(plan.Now, request) && groups.Led.Any(row => GroupChange.IsNeeded(row.View, request));
+        bool isRefused = plan.IsRefused && !skipsDefault;
+        GroupChange others = await GroupChange.PlanAsync(
+            run,
+            isRefused ? OtherGroups.None : groups,
+            request,
+            cancellation
+        );
+        string scope =
+            others.Steps.Count == 0 ? summary
+            : skipsDefault ? $"{summary} in {others.Names}"
+            : $"{summary} in the default group and {others.Names}";
+
+        // Show the plan that most needs the user's attention.
+        GroupChange.Step? step =
+            skipsDefault || !PlanText.NeedsConfirmation(plan)
+                ? others.Steps.FirstOrDefault(each => PlanText.NeedsConfirmation(each.Plan))
+                : null;
+        step ??= skipsDefault && others.Steps.Count > 0 ? others.Steps[0] : null;
+        MembersPlan shown = WithNames(step?.Plan ?? plan);
+        string title = step is null ? scope : $"{scope} (figures for {step.Group.Id})";
+        if (isDryRun)
+        {
+            await run.Terminal.Out.WriteAsync(
+                run.IsJson
+                    ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, title, shown))
+                    : PlanText.ForPeople(title, shown)
+                        + (shown.IsRefused ? $"the change would be rejected: {shown.Why}\n" : "nothing was changed\n")
+            );
+            if (others.Unplanned.Count > 0)
+            {
+                run.Inform($"the plan omits {OtherGroups.Describe(others.Unplanned)}: no leader responded");
+                return (int)FailureCode.Incomplete;
+            }
+
+            return isRefused ? (int)FailureCode.Refused : 0;
+        }
+
+        if (isRefused)
+        {
+            throw new FailureException(
+                FailureMap.Of(shown.ToException(), CallKind.Members, run.Seeds, run.Timeout, null)!
+            );
+        }
+
+        await ConfirmAsync(run, title, shown, isYes, cancellation);
+
+        // The default group goes first, because a new group starts with the default group's members.
+        LogIndex index = plan.Now.Index;
+        if (!skipsDefault)
+        {
+            MembersChanged changed = await connection.CallAsync(
+                CallKind.Members,
+                (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
+                cancellation
+            );
+            index = changed.Index;
+        }
+
+        await others.ApplyAsync(run, summary, cancellation);
+        if (run.IsJson)
+        {
+            await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
+                {
+                    json.WriteString("change", summary);
+                    json.WriteNumber("index", index.Value);
+                    if (others.Steps.Count > 0)
+                    {
+                        json.WriteNumber("otherGroups", others.Steps.Count);
+                    }
+                }));
+        }
+        else
+        {
+            await run.Terminal.Out.WriteAsync(
+                others.Steps.Count > 0
+                    ? $"done: {scope}\n"
+                    : $"done: {summary}; configuration committed at index {Words.Number(index.Value)}\n"
+            );
+        }
+
+        return 0;
+    }
+
+    private static MembersPlan WithNames(MembersPlan plan) =>
+        plan with
         {
             Why = NodeNames.In(plan.Why, plan.Now),
             Warnings =
@@ -97,47 +195,6 @@ internal static class MemberChange
                 .. plan.Warnings.Select(warning => warning with { Text = NodeNames.In(warning.Text, plan.Now) }),
             ],
         };
-        if (isDryRun)
-        {
-            await run.Terminal.Out.WriteAsync(
-                run.IsJson
-                    ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, summary, plan))
-                    : PlanText.ForPeople(summary, plan)
-                        + (plan.IsRefused ? $"the change would be rejected: {plan.Why}\n" : "nothing was changed\n")
-            );
-            return plan.IsRefused ? (int)FailureCode.Refused : 0;
-        }
-
-        if (plan.IsRefused)
-        {
-            throw new FailureException(
-                FailureMap.Of(plan.ToException(), CallKind.Members, run.Seeds, run.Timeout, null)!
-            );
-        }
-
-        await ConfirmAsync(run, summary, plan, isYes, cancellation);
-        MembersChanged changed = await connection.CallAsync(
-            CallKind.Members,
-            (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
-            cancellation
-        );
-        if (run.IsJson)
-        {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
-                {
-                    json.WriteString("change", summary);
-                    json.WriteNumber("index", changed.Index.Value);
-                }));
-        }
-        else
-        {
-            await run.Terminal.Out.WriteAsync(
-                $"done: {summary}; configuration committed at index {Words.Number(changed.Index.Value)}\n"
-            );
-        }
-
-        return 0;
-    }
 
     private static async Task ConfirmAsync(
         Invocation run,

@@ -54,11 +54,13 @@ internal static class StatusVerb
             bool isCheck = run.Typed.GetValue(check);
             MemberHealth vitals = view is null
                 ? MemberHealth.None
-                : await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
+                : await QueryHealthAsync(run, view, isCheck, cancellation);
             ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
             ArchiveVerdict archive = vitals.Archive;
             await run.Terminal.ShowAsync(
-                isCheck && !run.IsJson ? $"{Summarize(health, vitals)}\n" : Render(run, cluster, view, vitals, seen)
+                isCheck && !run.IsJson
+                    ? $"{Summarize(health, vitals)}{SummarizeGroups(view, vitals)}\n"
+                    : Render(run, cluster, view, vitals, seen)
             );
 
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
@@ -69,6 +71,28 @@ internal static class StatusVerb
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
         });
+    }
+
+    private static async Task<MemberHealth> QueryHealthAsync(
+        Invocation run,
+        MembersView view,
+        bool isCheck,
+        CancellationToken cancellation
+    )
+    {
+        MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
+        OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation);
+
+        // A check must not pass without the list of groups. Without any report, it fails anyway.
+        return vitals with
+        {
+            Groups = groups
+                ?? (
+                    isCheck && vitals.All.Count > 0 && vitals.Unreported.Count == 0
+                        ? await OtherGroups.QueryAsync(run, view, cancellation)
+                        : OtherGroups.None
+                ),
+        };
     }
 
     private static string Summarize(ClusterHealth health, MemberHealth vitals)
@@ -84,6 +108,11 @@ internal static class StatusVerb
         return (line.StartsWith("OK ", StringComparison.Ordinal) ? $"WARNING unknown: {line[3..]}" : line)
             + $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}";
     }
+
+    private static string SummarizeGroups(MembersView? view, MemberHealth vitals) =>
+        view is not null && GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings
+            ? $"; {string.Join("; ", findings.Select(static finding => finding.Text))} (run graft doctor for details)"
+            : "";
 
     private static string Render(
         Invocation run,
@@ -166,7 +195,7 @@ internal static class StatusVerb
                 trail.Record(run.Terminal.Time.GetUtcNow(), view);
                 MemberHealth vitals = view is null
                     ? MemberHealth.None
-                    : await MemberHealth.QueryAsync(run, view, cancellation);
+                    : await QueryHealthAsync(run, view, isCheck: false, cancellation);
                 shown =
                     isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"
                     : view is not null ? $"{StatusText.Line(run.Terminal.Time.GetUtcNow(), view, vitals)}\n"

@@ -58,11 +58,13 @@ internal static class StopVerb
             {
                 StopRemoved = true,
             };
+            OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
             if (run.Typed.GetValue(dryRun))
             {
                 return await MemberChange.RunAsync(
                     run,
                     connection,
+                    groups,
                     $"remove {NodeNames.Name(member)} and shut it down",
                     request,
                     isDryRun: true,
@@ -71,11 +73,13 @@ internal static class StopVerb
                 );
             }
 
+            GroupChange others = await GroupChange.PlanAsync(run, groups, request, cancellation);
             MembersChanged changed = await connection.CallAsync(
                 CallKind.Members,
                 (client, cancel) => client.Roster.ChangeAsync(request, default, cancel),
                 cancellation
             );
+            await others.ApplyAsync(run, $"remove {member.Node}", cancellation);
             bool isNotified = changed.Told.Contains(member.Node);
             if (run.IsJson)
             {

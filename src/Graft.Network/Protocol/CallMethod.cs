@@ -123,6 +123,12 @@ public static class CallMethod
     internal const ushort ClaimLeadership = 25;
 
     /// <summary>
+    /// Lists the application's groups other than the default group, as far as the called node knows them. No request
+    /// body. Response: <see cref="GroupList"/>. Unlike <see cref="ListGroups"/>, needs no leader and serves clients.
+    /// </summary>
+    internal const ushort ListKnownGroups = 26;
+
+    /// <summary>
     /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
     /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.

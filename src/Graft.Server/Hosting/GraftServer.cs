@@ -307,6 +307,7 @@ public sealed partial class GraftServer : IAsyncDisposable
                     Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()
                 ),
             Told = revokedSessions.Take,
+            ManagesGroups = true,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };
         FirstStart? first = await DecideAsync(node, nodeSeams, authenticator, cancellation);

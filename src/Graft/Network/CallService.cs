@@ -25,6 +25,9 @@ internal sealed class CallService(
     /// <inheritdoc cref="NodeSeams.Router"/>
     internal ICallRouter? Router { get; init; }
 
+    /// <inheritdoc cref="NodeSeams.ManagesGroups"/>
+    internal bool ManagesGroups { private get; init; }
+
     /// <summary>Null if the node is backed up in another way.</summary>
     internal BackupService? Backups { private get; init; }
 
@@ -42,6 +45,12 @@ internal sealed class CallService(
             return Backups is null
                 ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
                 : Done(default);
+        }
+
+        // An empty list reveals no data either.
+        if (request.Method == CallMethod.ListKnownGroups && ManagesGroups)
+        {
+            return Done(default) with { ChangedNothing = true };
         }
 
         if (runtime.Find(request.Group) is not { } group)
@@ -96,6 +105,10 @@ internal sealed class CallService(
                 CallMethod.OfferSnapshot => await OfferSnapshotAsync(group, request),
                 CallMethod.Ready => await CheckReadyAsync(group),
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
+                CallMethod.ListKnownGroups => Done(GroupList.Encode(runtime.ListKnownGroups())) with
+                {
+                    ChangedNothing = true,
+                },
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),

@@ -36,6 +36,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     private readonly LeaderRequests _leaderRequests;
     private readonly MemberReports _reports;
     private readonly ICallRouter? _router;
+    private readonly bool _managesGroups;
     private readonly NodeAddresses _addresses;
     private readonly GroupRequests _groupRequests;
     private readonly NodeRemovals _removals;
@@ -78,7 +79,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
         _removals = new NodeRemovals(runtime, seams.Disk);
-        _router = seams.Router;
+        (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
         _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
@@ -467,6 +468,7 @@ public sealed partial class GraftNode : IAsyncDisposable
                 Profile = _priorities.ProfileOf,
                 YieldLeadership = _priorities.YieldAsync,
                 Router = _router,
+                ManagesGroups = _managesGroups,
                 Backups = _options.HasDatabaseBackup ? null : new BackupService(_runtime, _stopping.Token),
             },
             cancellation

@@ -55,6 +55,20 @@ internal sealed partial class NodeRuntime
         return _catalog.ListCreated(new LogIndex(ulong.MaxValue));
     }
 
+    /// <summary>
+    /// Returns the groups other than the default one that this node knows of, in order. Includes the groups that this
+    /// node has no state machine for.
+    /// </summary>
+    internal GroupId[] ListKnownGroups() =>
+        [
+            .. AllGroups()
+                .Where(static group => !group.View.Membership.Members.IsEmpty)
+                .Select(static group => group.Id)
+                .Union(_catalog.ListCreated(new LogIndex(ulong.MaxValue)))
+                .Where(id => id != GroupRegistry.First && !_catalog.IsDeletionLogged(id) && !IsDeleted(id))
+                .Order(),
+        ];
+
     // Any group that the log contained was created before this process started, and so is visible to a linearizable
     // read.
     private async Task<IReadOnlyCollection<GroupId>?> FindLostAsync(

@@ -55,6 +55,12 @@ public sealed record NodeSeams
     internal Action<ReadOnlyMemory<byte>>? Told { get; init; }
 
     /// <summary>
+    /// Whether the host maintains the members of its other groups and reports their health itself, so that
+    /// <see cref="CallMethod.ListKnownGroups"/> lists none.
+    /// </summary>
+    internal bool ManagesGroups { get; init; }
+
+    /// <summary>
     /// Returns the index after which a group's log entries are still needed. Those entries are retained, unless the log
     /// grows so long that writes would have to wait for space. Called by the group's actor, and must return quickly.
     /// Null if no entries need to be retained.

@@ -88,6 +88,28 @@ static class Requests
         await group.Roster.ChangeAsync(request);
     }
 
+    public static async Task FindLostAsync(GraftNode node)
+    {
+        MembersView view = await node.Group().Roster.ListAsync();
+        foreach (MemberView member in view.Members.Where(member => !member.IsReachable))
+        {
+            Console.WriteLine($"{member.Node} at {member.Address} has not responded for {member.SilentFor}.");
+        }
+    }
+
+    public static async Task RemoveEverywhereAsync(GraftNode node, NodeId lost)
+    {
+        foreach (GroupStatus status in (await node.StatusAsync()).Groups)
+        {
+            Roster roster = node.Group(status.Group).Roster;
+            MembersView view = await roster.ListAsync();
+            if (view.Find(lost) is not null)
+            {
+                await roster.ChangeAsync(new MembersRequest(MembershipChange.None.Remove(lost), view.Index));
+            }
+        }
+    }
+
     public static async Task LeadAsync(GraftGroup group, Func<CancellationToken, Task> doWork, CancellationToken stop)
     {
         while (true)

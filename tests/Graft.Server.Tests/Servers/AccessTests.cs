@@ -164,6 +164,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.Backup, ".....a")]
     [InlineData(CallMethod.Profile, ".....a")]
     [InlineData(CallMethod.ClaimLeadership, ".....a")]
+    [InlineData(CallMethod.ListKnownGroups, "nrwbta")]
     [InlineData(CallMethod.Wait, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]

@@ -1,0 +1,234 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary>The members of an application's Raft groups other than the default group.</summary>
+/// <param name="Led">The groups whose leaders responded.</param>
+/// <param name="Leaderless">The groups for which no leader responded.</param>
+internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnlyList<GroupId> Leaderless)
+{
+    /// <summary>The number of concurrent calls, well below a node's limit for one connection.</summary>
+    internal const int CallsMax = 256;
+
+    private const int NamesMax = 5;
+
+    internal static readonly OtherGroups None = new([], []);
+
+    // A member that is up may be unreachable from this machine, and one member is enough.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Names the first few groups, and counts the rest.</summary>
+    internal static string Describe(IReadOnlyCollection<GroupId> groups) =>
+        $"{(groups.Count == 1 ? "group" : "groups")} {string.Join(", ", groups.Take(NamesMax))}"
+        + (groups.Count > NamesMax ? $" and {Words.Number(groups.Count - NamesMax)} more" : "");
+
+    /// <summary>Adds the nodes that belong only to other groups to the default group's members.</summary>
+    internal MembersView WithAllMembers(MembersView view) =>
+        view with
+        {
+            Members =
+            [
+                .. view
+                    .Members.Concat(Led.SelectMany(static row => row.View.Members))
+                    .DistinctBy(static member => member.Node),
+            ],
+        };
+
+    /// <summary>Connects to the members, and queries the groups.</summary>
+    /// <exception cref="FailureException">No node responds, so there may be any number of groups.</exception>
+    internal static async Task<OtherGroups> QueryAsync(Invocation run, MembersView view, CancellationToken cancellation)
+    {
+        foreach (TimeSpan timeout in new[] { ConnectTimeout, run.Timeout })
+        {
+            await Task.WhenAll(
+                AddressesOf(run, view).Select(node => TryConnectAsync(run, node, timeout, cancellation))
+            );
+            if (await TryQueryAsync(run, view, cancellation) is { } groups)
+            {
+                return groups;
+            }
+        }
+
+        throw new FailureException(
+            new Failure(FailureCode.Unreachable, "no node responded with the list of the cluster's Raft groups")
+            {
+                IsRetryable = true,
+                Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+            }
+        );
+    }
+
+    /// <summary>Queries the groups over the connections that are already open.</summary>
+    /// <returns>Null if no node responds.</returns>
+    internal static async Task<OtherGroups?> TryQueryAsync(
+        Invocation run,
+        MembersView view,
+        CancellationToken cancellation
+    )
+    {
+        var nodes = new List<CallConnection>();
+        foreach (NodeAddress address in AddressesOf(run, view))
+        {
+            // Another node, even of another cluster, may have taken over a member's address.
+            if (
+                run.Lines.Find(address) is { Server.Node: { } id } open
+                && (view.Find(id) is not null || run.Seeds.Addresses.Contains(address))
+                && !nodes.Exists(other => other.Server.Node == id)
+            )
+            {
+                nodes.Add(open);
+            }
+        }
+
+        OtherGroups? found = null;
+        foreach (CallConnection node in nodes)
+        {
+            CallReply? reply = await TryCallAsync(
+                node,
+                CallMethod.ListKnownGroups,
+                GraftNode.DefaultGroup,
+                [],
+                run.OutageTimeout,
+                cancellation
+            );
+            if (reply is { Status: ReplyStatus.Done } done && GroupList.TryRead(done.Body.Span) is { } groups)
+            {
+                return groups.IsEmpty ? None : await ListMembersAsync(run, nodes, [.. groups], cancellation);
+            }
+
+            // Older nodes reject the method.
+            found = reply is null ? found : None;
+        }
+
+        return found;
+    }
+
+    /// <summary>Makes one call.</summary>
+    /// <returns>Null if the node doesn't respond.</returns>
+    internal static async Task<CallReply?> TryCallAsync(
+        CallConnection node,
+        ushort method,
+        GroupId group,
+        byte[] body,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            return await node.CallAsync(method, group, body, timeout, cancellation);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Interrupted, "interrupted")
+                {
+                    Outcome = method == CallMethod.ChangeMembers ? Outcome.Unknown : Outcome.None,
+                }
+            );
+        }
+    }
+
+    /// <summary>Returns the result of a successful membership call, or null if the call failed.</summary>
+    internal static WriteResult? ResultOf(CallReply? reply) =>
+        reply is { Status: ReplyStatus.Done } done && WriteReply.TryRead(done.Body, out WriteResult result)
+            ? result
+            : null;
+
+    // The leader comes first, because it is the first to know of a new group.
+    private static List<NodeAddress> AddressesOf(Invocation run, MembersView view)
+    {
+        var addresses = new List<NodeAddress>();
+        foreach (MemberView member in view.Members)
+        {
+            if (ClusterHealth.IsUp(view, member) && member.Address.Length > 0)
+            {
+                addresses.Insert(member.Node == view.Leader ? 0 : addresses.Count, NodeAddress.Parse(member.Address));
+            }
+        }
+
+        foreach (NodeAddress seed in run.Seeds.Addresses)
+        {
+            if (!addresses.Contains(seed))
+            {
+                addresses.Add(seed);
+            }
+        }
+
+        return addresses;
+    }
+
+    private static async Task TryConnectAsync(
+        Invocation run,
+        NodeAddress node,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            await run.Lines.OpenAsync(run, node, timeout, cancellation);
+        }
+        catch (IOException)
+        {
+            // Another node can answer.
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted"));
+        }
+    }
+
+    // A node forwards each call to the group's leader, but only if the node belongs to the group. So try every node,
+    // and limit the time that each may spend waiting for leaders.
+    private static async Task<OtherGroups> ListMembersAsync(
+        Invocation run,
+        List<CallConnection> nodes,
+        List<GroupId> groups,
+        CancellationToken cancellation
+    )
+    {
+        var led = new SortedDictionary<GroupId, Row>();
+        foreach (CallConnection node in nodes)
+        {
+            long began = run.Terminal.Time.GetTimestamp();
+            foreach (GroupId[] batch in groups.Chunk(CallsMax))
+            {
+                Row?[] rows = await Task.WhenAll(batch.Select(group => TryListAsync(node, group)));
+                foreach (Row row in rows.OfType<Row>())
+                {
+                    led.Add(row.Id, row);
+                }
+
+                if (
+                    run.Terminal.Time.GetElapsedTime(began) > run.Timeout
+                    && Array.TrueForAll(rows, static row => row is null)
+                )
+                {
+                    break;
+                }
+            }
+
+            groups.RemoveAll(led.ContainsKey);
+        }
+
+        return new OtherGroups([.. led.Values], groups);
+
+        async Task<Row?> TryListAsync(CallConnection node, GroupId group) =>
+            ResultOf(await TryCallAsync(node, CallMethod.ListMembers, group, [], run.OutageTimeout, cancellation))
+                is { } listed
+            && MembersView.TryRead(listed.Answer.Span) is { } view
+                ? new Row(group, view, node)
+                : null;
+    }
+
+    /// <param name="Id">The group.</param>
+    /// <param name="View">The leader's view of the members.</param>
+    /// <param name="Route">The connection over which the leader responded.</param>
+    internal sealed record Row(GroupId Id, MembersView View, CallConnection Route);
+}

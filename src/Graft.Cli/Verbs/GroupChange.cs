@@ -1,0 +1,151 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary>The part of a membership change that concerns the Raft groups other than the default group.</summary>
+/// <param name="Steps">The plan for each group that needs the change.</param>
+/// <param name="Unplanned">The groups that may need the change, but for which no leader responded.</param>
+internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadOnlyList<GroupId> Unplanned)
+{
+    private const string NoResponse = "no leader responded";
+
+    /// <summary>Names the groups that have a plan.</summary>
+    internal string Names => OtherGroups.Describe([.. Steps.Select(static step => step.Group.Id)]);
+
+    /// <summary>Whether a group still needs a change that concerns one node.</summary>
+    internal static bool IsNeeded(MembersView view, MembersRequest request)
+    {
+        if (request.Change.Edits is not [var edit])
+        {
+            return view.Membership.Contains(request.Addresses[0].Node);
+        }
+
+        Member? member = view.Membership.Find(edit.Node);
+        return edit.Verb switch
+        {
+            MembershipVerb.Remove => member is not null,
+            MembershipVerb.Promote => member is { Role: MemberRole.Learner },
+            MembershipVerb.Demote => member is { Role: not MemberRole.Learner },
+            _ => member is null,
+        };
+    }
+
+    /// <summary>Finds a member of any group by ID, name or address.</summary>
+    /// <exception cref="FailureException">No member matches, or more than one does.</exception>
+    internal static MemberView FindMember(MembersView view, OtherGroups groups, string name)
+    {
+        MembersView all = groups.WithAllMembers(view);
+        try
+        {
+            return NodeNames.FindMember(all, name);
+        }
+        catch (FailureException failed) when (groups.Leaderless.Count > 0)
+        {
+            string fact = $"the members of {OtherGroups.Describe(groups.Leaderless)} are unknown: {NoResponse}";
+            throw new FailureException(failed.Failure with { Facts = failed.Failure.Facts.Add(fact) });
+        }
+    }
+
+    /// <summary>Has each group's leader check the change.</summary>
+    /// <exception cref="FailureException">A leader would reject the change.</exception>
+    internal static async Task<GroupChange> PlanAsync(
+        Invocation run,
+        OtherGroups groups,
+        MembersRequest request,
+        CancellationToken cancellation
+    )
+    {
+        // Each group has its own configuration index.
+        request = request with { Expected = null };
+        var steps = new List<Step>();
+        List<GroupId> unplanned = [.. groups.Leaderless];
+        foreach (
+            OtherGroups.Row[] batch in groups.Led.Where(row => IsNeeded(row.View, request)).Chunk(OtherGroups.CallsMax)
+        )
+        {
+            CallReply?[] replies = await Task.WhenAll(
+                batch.Select(row => CallAsync(run, row, CallMethod.PlanMembers, request, cancellation))
+            );
+            for (int i = 0; i < batch.Length; i++)
+            {
+                if (
+                    OtherGroups.ResultOf(replies[i]) is { } result
+                    && MembersPlan.TryRead(result.Answer.Span, request) is { } plan
+                )
+                {
+                    steps.Add(new Step(batch[i], plan));
+                }
+                else
+                {
+                    unplanned.Add(batch[i].Id);
+                }
+            }
+        }
+
+        var refused = new GroupChange(steps.FindAll(static step => step.Plan.IsRefused), []);
+        return refused.Steps is [var first, ..]
+            ? throw new FailureException(
+                new Failure(FailureCode.Refused, $"the membership change was rejected by {refused.Names}")
+                {
+                    Facts = [$"{first.Group.Id}: {first.Plan.Why.TrimEnd('.')}"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+                }
+            )
+            : new GroupChange(steps, unplanned);
+    }
+
+    /// <summary>Applies exactly the planned changes.</summary>
+    /// <exception cref="FailureException">Some groups may still need the change.</exception>
+    internal async Task ApplyAsync(Invocation run, string summary, CancellationToken cancellation)
+    {
+        List<GroupId> left = [.. Unplanned];
+        string? reason = left.Count > 0 ? $"{left[0]}: {NoResponse}" : null;
+        foreach (Step[] batch in Steps.Chunk(OtherGroups.CallsMax))
+        {
+            CallReply?[] replies = await Task.WhenAll(
+                batch.Select(step =>
+                    CallAsync(run, step.Group, CallMethod.ChangeMembers, step.Plan.Request, cancellation)
+                )
+            );
+            for (int i = 0; i < batch.Length; i++)
+            {
+                if (OtherGroups.ResultOf(replies[i]) is null)
+                {
+                    left.Add(batch[i].Group.Id);
+                    reason ??= $"{batch[i].Group.Id}: {Explain(replies[i])}";
+                }
+            }
+        }
+
+        if (reason is not null)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Incomplete, $"failed to {summary} in {OtherGroups.Describe(left)}")
+                {
+                    Facts = [reason, "all other groups have the change. To finish, repeat the graft member command"],
+                    IsRetryable = true,
+                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+                }
+            );
+        }
+    }
+
+    private static string Explain(CallReply? reply) =>
+        reply is { } failed && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
+            ? failure.Text.TrimEnd('.')
+            : NoResponse;
+
+    private static Task<CallReply?> CallAsync(
+        Invocation run,
+        OtherGroups.Row group,
+        ushort method,
+        MembersRequest request,
+        CancellationToken cancellation
+    ) => OtherGroups.TryCallAsync(group.Route, method, group.Id, request.Encode(), run.Timeout, cancellation);
+
+    /// <param name="Group">The group.</param>
+    /// <param name="Plan">The plan that the group's leader made.</param>
+    internal sealed record Step(OtherGroups.Row Group, MembersPlan Plan);
+}

@@ -1,0 +1,179 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests the membership and health commands on an embedded cluster with several Raft groups.</summary>
+public sealed class OtherGroupsTests : IAsyncLifetime
+{
+    private const string Shards = "groups g100, g101, g102, g103, g104 and 2 more";
+
+    // Only the third node has a state machine for this group.
+    private static readonly GroupId Unhosted = new(200);
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
+    private readonly List<GraftNode> _nodes = [];
+    private readonly List<GraftGroup> _shards = [];
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    private static TimeSpan Limit => TimeSpan.FromMinutes(5);
+
+    private GraftNode Third => _nodes[2];
+
+    public async ValueTask InitializeAsync()
+    {
+        for (int i = 0; i < 3; i++)
+        {
+            bool hostsAll = i == 2;
+            var options = new NodeOptions
+            {
+                DataDirectory = Path.Join(_directory.FullName, $"{i}"),
+                Found = i == 0,
+                SegmentBytes = 1 << 20,
+                CommandBytesMax = 1 << 10,
+            };
+            if (i > 0)
+            {
+                options.Join.Add(_nodes[0].Address);
+            }
+
+            _nodes.Add(
+                await GraftNode.StartAsync(options, id => id != Unhosted || hostsAll ? new Idle() : null, Cancellation)
+            );
+        }
+
+        await UntilAsync(_nodes[0].Group(), static view => view.Membership.IncomingVoters.Length == 3);
+        for (ulong id = 100; id < 107; id++)
+        {
+            _shards.Add(await _nodes[0].CreateGroupAsync(new GroupId(id), Limit, Cancellation));
+        }
+
+        foreach (GraftGroup shard in _shards)
+        {
+            await shard.WriteAsync(new byte[1], cancellation: Cancellation);
+            await UntilAsync(shard, static view => view.Members.All(member => member.Phase == CatchUpPhase.CaughtUp));
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_nodes.Select(static node => node.DisposeAsync().AsTask()));
+        _directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_member_that_only_the_default_group_removed_is_reported_and_can_be_removed()
+    {
+        await RemoveThirdAsync(_nodes[0].Group());
+        await Third.DisposeAsync();
+
+        TestTerminal check = await RunAsync(8, "status", "--check");
+        TestTerminal status = await RunAsync(0, "status");
+        TestTerminal doctor = await RunAsync(8, "doctor", "--json");
+        TestTerminal removed = await RunAsync(0, "member", "remove", $"{Third.Id}", "--yes");
+
+        string problem = $"{Shards}: {Third.Id} is still a member";
+        Assert.All([check, status, doctor], each => Assert.Contains(problem, each.Out, StringComparison.Ordinal));
+        Assert.Contains($"graft member remove {Third.Id} -c", status.Out, StringComparison.Ordinal);
+        Assert.EndsWith($" in {Shards}\n", removed.Out, StringComparison.Ordinal);
+        await AssertThirdIsAsync(null);
+        await RunAsync(0, "status", "--check");
+        await RunAsync(6, "member", "remove", $"{Third.Id}", "--yes");
+    }
+
+    [Fact]
+    public async Task Demote_promote_and_stop_change_every_group()
+    {
+        await RunAsync(0, "member", "demote", $"{Third.Id}", "--yes", "--dry-run");
+        await AssertThirdIsAsync(MemberRole.Voter);
+
+        await RunAsync(0, "member", "demote", $"{Third.Id}", "--yes");
+        await AssertThirdIsAsync(MemberRole.Learner);
+
+        foreach (GraftGroup group in _shards.Append(_nodes[0].Group()))
+        {
+            await UntilAsync(group, view => view.Find(Third.Id) is { Phase: CatchUpPhase.CaughtUp, Lag: 0 });
+        }
+
+        await RunAsync(0, "member", "promote", $"{Third.Id}", "--yes");
+        await AssertThirdIsAsync(MemberRole.Voter);
+
+        await RunAsync(0, "stop", $"{Third.Id}");
+        await AssertThirdIsAsync(null);
+    }
+
+    [Fact]
+    public async Task The_weakest_group_determines_the_fault_tolerance_and_can_reject_a_removal()
+    {
+        await RemoveThirdAsync(_shards[3]);
+        TestTerminal status = await RunAsync(8, "status", "--check", "--json");
+        await _shards[3].Roster.ChangeAsync(new(MembershipChange.None.Remove(_nodes[1].Id)), Limit, Cancellation);
+
+        TestTerminal refused = await RunAsync(6, "member", "remove", $"{_nodes[0].Id}", "--yes");
+
+        Assert.Contains("\"canLose\":0", status.Out, StringComparison.Ordinal);
+        Assert.Contains("group g103: 2/2 voters up, tolerates 0 failures", status.Out, StringComparison.Ordinal);
+        Assert.Contains("rejected by group g103", refused.Talk, StringComparison.Ordinal);
+        Assert.Equal(3, (await _nodes[0].Group().Roster.ListAsync(Limit, Cancellation)).Members.Length);
+    }
+
+    [Fact]
+    public async Task A_group_without_a_leader_fails_the_check_and_leaves_a_removal_incomplete()
+    {
+        await Third.CreateGroupAsync(Unhosted, Limit, Cancellation);
+        await Third.DisposeAsync();
+        await _nodes[0].Group().WaitAsync(cancellation: Cancellation);
+        await _nodes[1].Group().WaitAsync(cancellation: Cancellation);
+        foreach (GraftGroup shard in _shards)
+        {
+            await shard.WriteAsync(new byte[1], cancellation: Cancellation);
+        }
+
+        TestTerminal removal = await RunAsync(11, "member", "remove", $"{Third.Id}", "--yes");
+        TestTerminal check = await RunAsync(8, "status", "--check");
+
+        Assert.Contains("in group g200", removal.Talk, StringComparison.Ordinal);
+        Assert.StartsWith("CRITICAL no-leader", check.Out, StringComparison.Ordinal);
+        Assert.Contains("group g200: no leader", check.Out, StringComparison.Ordinal);
+        await AssertThirdIsAsync(null);
+    }
+
+    private static async Task UntilAsync(GraftGroup group, Predicate<MembersView> isDone)
+    {
+        while (await group.Roster.ListAsync(Limit, Cancellation) is var view && (view.IsChanging || !isDone(view)))
+        {
+            await Task.Delay(10, Cancellation);
+        }
+    }
+
+    private Task<MembersChanged> RemoveThirdAsync(GraftGroup group) =>
+        group.Roster.ChangeAsync(new MembersRequest(MembershipChange.None.Remove(Third.Id)), Limit, Cancellation);
+
+    private async Task AssertThirdIsAsync(MemberRole? role)
+    {
+        foreach (GraftGroup group in _shards.Append(_nodes[0].Group()))
+        {
+            Assert.Equal(role, (await group.Roster.ListAsync(Limit, Cancellation)).Find(Third.Id)?.Member.Role);
+        }
+    }
+
+    private Task<TestTerminal> RunAsync(int code, params string[] typed) =>
+        new TestTerminal().ExpectAsync(code, [.. typed, "-c", $"{_nodes[0].Address}", "--timeout", "5m"]);
+
+    private sealed class Idle : IStateMachine, IStateImage
+    {
+        public ValueTask ApplyAsync(CommandBatch batch) => default;
+
+        public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+            default;
+
+        public ValueTask<IStateImage> CaptureAsync() => new(this);
+
+        public ValueTask RestoreAsync(Stream image) => default;
+
+        public ValueTask WriteAsync(Stream image, CancellationToken cancellation) => default;
+
+        public void Dispose() { }
+    }
+}
