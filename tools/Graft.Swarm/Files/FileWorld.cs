@@ -17,7 +17,9 @@ namespace Graft.Swarm;
 internal sealed partial class FileWorld
 {
     private const int Runs = 4;
-    private const int CallsMax = 400_000;
+
+    // The limit applies between two decided commits, because each commit needs a scan if there are no watches.
+    private const int CallsMax = 200_000;
     private const int QuietCalls = 1000;
 
     // An application waits for its commits, so it can't produce them faster than the node decides them.
@@ -45,6 +47,7 @@ internal sealed partial class FileWorld
     private ActiveRun? _run;
     private int _commandsUntilCrash = int.MaxValue;
     private int _calls;
+    private int _callsAtDecision;
     private bool _isDelivering;
 
     internal FileWorld(ulong seed, Action<string>? trace = null)
@@ -242,7 +245,7 @@ internal sealed partial class FileWorld
 
     private void Interleave(bool isLocked)
     {
-        ModelCheck.True(++_calls < CallsMax, "every round must end");
+        ModelCheck.True(++_calls - _callsAtDecision < CallsMax, "every round must end");
 
         // Passes without watches need quiet periods.
         bool isQuiet = _run!.Machine.Files.WatchLimit != int.MaxValue && _calls / QuietCalls % 2 == 1;
@@ -291,7 +294,7 @@ internal sealed partial class FileWorld
             return run.Waiting is null && run.Commits is [] or [.., { IsCompleted: true }];
         }
 
-        run.Waiting = null;
+        (run.Waiting, _callsAtDecision) = (null, _calls);
 #pragma warning disable VSTHRD002 // The task has completed.
         string? failure = barrier.Result;
 #pragma warning restore VSTHRD002
