@@ -83,6 +83,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Demote_promote_and_stop_change_every_group()
     {
         await RunAsync(0, "member", "demote", $"{Third.Id}", "--yes", "--dry-run");
@@ -104,6 +105,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_weakest_group_determines_the_fault_tolerance_and_can_reject_a_removal()
     {
         await RemoveThirdAsync(_shards[3]);
@@ -119,6 +121,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_group_without_a_leader_fails_the_check_and_leaves_a_removal_incomplete()
     {
         await Third.CreateGroupAsync(Unhosted, Limit, Cancellation);
