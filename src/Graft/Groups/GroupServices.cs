@@ -11,7 +11,7 @@ internal sealed record GroupServices
 
     internal required INodeFailure Failure { get; init; }
 
-    internal required NodeClock Clock { get; init; }
+    internal NodeClock Clock => Deadlines.Clock;
 
     internal required DeadlineQueue Deadlines { get; init; }
 

@@ -268,7 +268,6 @@ internal sealed partial class NodeRuntime : INodeFailure
             Scheduler = Scheduler,
             Failure = this,
             Names = Names,
-            Clock = Clock,
             Deadlines = deadlines,
             Resumer =
                 Scheduler.IsSimulated || Clock.Time is not SuspendAwareTime

@@ -18,7 +18,6 @@ internal sealed class DeadlineQueue : IDisposable
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
-    private readonly NodeClock _clock;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private readonly PriorityQueue<IDeadline, (Instant At, long Order)> _queue = new();
@@ -28,13 +27,15 @@ internal sealed class DeadlineQueue : IDisposable
 
     internal DeadlineQueue(NodeClock clock)
     {
-        _clock = clock;
+        Clock = clock;
         _timer = NodeTimer.Create(clock.Time, static queue => ((DeadlineQueue)queue!).OnTimer(), this, isBrief: true);
     }
 
-    internal Instant Now => _clock.Now;
+    internal NodeClock Clock { get; }
 
-    internal TimeProvider Time => _clock.Time;
+    internal Instant Now => Clock.Now;
+
+    internal TimeProvider Time => Clock.Time;
 
     /// <summary>Wakes <paramref name="waiter"/> at the given time, unless an earlier deadline is already set.</summary>
     internal void Set(IDeadline waiter, Instant at)
@@ -65,7 +66,7 @@ internal sealed class DeadlineQueue : IDisposable
 
     private void OnTimer()
     {
-        Instant until = _clock.Now;
+        Instant until = Clock.Now;
 
         // Call outside the lock, so that a slow callback doesn't block others from setting deadlines.
         while (TakeDue(until) is { } waiter)
@@ -122,7 +123,7 @@ internal sealed class DeadlineQueue : IDisposable
         }
 
         _timerAt = at;
-        TimeSpan wait = at - _clock.Now + Slack;
+        TimeSpan wait = at - Clock.Now + Slack;
 
         // Timers accept at most 49 days. If the timer fires before anything is due, TakeDue rearms the timer.
         wait =
