@@ -102,6 +102,9 @@ public sealed class OtherGroupsTests : IAsyncLifetime
 
         await RunAsync(0, "stop", $"{Third.Id}");
         await AssertThirdIsAsync(null);
+
+        // A hosted node would stop at the default group's request, before the other groups have removed it.
+        Assert.False(await Third.Removed is { ShallStop: true } first && first.Group == GraftNode.DefaultGroup);
     }
 
     [Fact]

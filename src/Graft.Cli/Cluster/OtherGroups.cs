@@ -18,6 +18,8 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     // A member that is up may be unreachable from this machine, and one member is enough.
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(500);
 
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Names the first few groups, and counts the rest.</summary>
     internal static string Describe(IReadOnlyCollection<GroupId> groups) =>
         $"{(groups.Count == 1 ? "group" : "groups")} {string.Join(", ", groups.Take(NamesMax))}"
@@ -81,7 +83,43 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             }
         }
 
-        OtherGroups? found = null;
+        // A witness knows only the groups that it hosts, so ask it last.
+        nodes = [.. nodes.OrderBy(node => view.Find(node.Server.Node) is not { Member.IsWitness: false })];
+        if (await TryListGroupsAsync(run, nodes, cancellation) is not { } groups)
+        {
+            return null;
+        }
+
+        OtherGroups first = await ListMembersAsync(run, nodes, groups, cancellation);
+        if (first.Leaderless.Count == 0)
+        {
+            return first;
+        }
+
+        // A group that is being created or deleted has no leader for a moment, which is not a fault.
+        await Task.Delay(SettlingTime, run.Terminal.Time, CancellationToken.None);
+        if (await TryListGroupsAsync(run, nodes, cancellation) is not { } remaining)
+        {
+            return first;
+        }
+
+        OtherGroups second = await ListMembersAsync(
+            run,
+            nodes,
+            [.. first.Leaderless.Intersect(remaining)],
+            cancellation
+        );
+        return new OtherGroups([.. first.Led.Concat(second.Led).OrderBy(static row => row.Id)], second.Leaderless);
+    }
+
+    // Returns null if no node responds.
+    private static async Task<List<GroupId>?> TryListGroupsAsync(
+        Invocation run,
+        List<CallConnection> nodes,
+        CancellationToken cancellation
+    )
+    {
+        List<GroupId>? found = null;
         foreach (CallConnection node in nodes)
         {
             CallReply? reply = await TryCallAsync(
@@ -94,11 +132,18 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             );
             if (reply is { Status: ReplyStatus.Done } done && GroupList.TryRead(done.Body.Span) is { } groups)
             {
-                return groups.IsEmpty ? None : await ListMembersAsync(run, nodes, [.. groups], cancellation);
+                return [.. groups];
             }
 
-            // Older nodes reject the method.
-            found = reply is null ? found : None;
+            // Older nodes reject the method. A node that is busy or stopping says nothing about the groups.
+            if (
+                reply is { } failed
+                && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
+                && failure.Reason is not (RejectReason.Overloaded or RejectReason.Stopping or RejectReason.TimedOut)
+            )
+            {
+                found = [];
+            }
         }
 
         return found;

@@ -96,6 +96,45 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
             : new GroupChange(steps, unplanned);
     }
 
+    /// <summary>
+    /// Returns the request for the default group. A hosted node stops as soon as that group asks it to, but the other
+    /// groups may still need the node's vote for their own changes, so only they ask.
+    /// </summary>
+    internal MembersRequest ForDefaultGroup(MembersRequest request) =>
+        Steps.Count + Unplanned.Count == 0 ? request : request with { StopRemoved = false };
+
+    /// <summary>Checks that no group was created with the old members after the change had been planned.</summary>
+    /// <exception cref="FailureException">Some groups still need the change.</exception>
+    internal async Task CheckNewGroupsAsync(
+        Invocation run,
+        MembersView view,
+        MembersRequest request,
+        string summary,
+        CancellationToken cancellation
+    )
+    {
+        if (
+            Steps.Count == 0
+            || request.Change.Edits.IsEmpty
+            || await OtherGroups.TryQueryAsync(run, view, cancellation) is not { } groups
+        )
+        {
+            return;
+        }
+
+        HashSet<GroupId> planned = [.. Steps.Select(static step => step.Group.Id)];
+        List<GroupId> left =
+        [
+            .. groups
+                .Led.Where(row => !planned.Contains(row.Id) && IsNeeded(row.View, request))
+                .Select(static row => row.Id),
+        ];
+        if (left.Count > 0)
+        {
+            throw Incomplete(run, summary, left, $"{left[0]}: created or changed while this command was running");
+        }
+    }
+
     /// <summary>Applies exactly the planned changes.</summary>
     /// <exception cref="FailureException">Some groups may still need the change.</exception>
     internal async Task ApplyAsync(Invocation run, string summary, CancellationToken cancellation)
@@ -121,16 +160,19 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
 
         if (reason is not null)
         {
-            throw new FailureException(
-                new Failure(FailureCode.Incomplete, $"failed to {summary} in {OtherGroups.Describe(left)}")
-                {
-                    Facts = [reason, "all other groups have the change. To finish, repeat the graft member command"],
-                    IsRetryable = true,
-                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
-                }
-            );
+            throw Incomplete(run, summary, left, reason);
         }
     }
+
+    private static FailureException Incomplete(Invocation run, string summary, List<GroupId> left, string reason) =>
+        new(
+            new Failure(FailureCode.Incomplete, $"failed to {summary} in {OtherGroups.Describe(left)}")
+            {
+                Facts = [reason, "all other groups have the change. To finish, repeat the graft member command"],
+                IsRetryable = true,
+                Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+            }
+        );
 
     private static string Explain(CallReply? reply) =>
         reply is { } failed && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)

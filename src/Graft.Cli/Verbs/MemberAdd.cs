@@ -61,7 +61,7 @@ internal static class MemberAdd
             return await MemberChange.RunAsync(
                 run,
                 connection,
-                await OtherGroups.QueryAsync(run, view, cancellation),
+                OtherGroups.None,
                 description,
                 request,
                 run.Typed.GetValue(dryRun),

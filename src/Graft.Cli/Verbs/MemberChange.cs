@@ -102,7 +102,8 @@ internal static class MemberChange
 
         // An earlier change may have covered only the default group.
         bool skipsDefault =
-            !GroupChange.IsNeeded(plan.Now, request) && groups.Led.Any(row => GroupChange.IsNeeded(row.View, request));
+            !GroupChange.IsNeeded(plan.Now, request)
+            && (groups.Leaderless.Count > 0 || groups.Led.Any(row => GroupChange.IsNeeded(row.View, request)));
         bool isRefused = plan.IsRefused && !skipsDefault;
         GroupChange others = await GroupChange.PlanAsync(
             run,
@@ -155,13 +156,14 @@ internal static class MemberChange
         {
             MembersChanged changed = await connection.CallAsync(
                 CallKind.Members,
-                (client, cancel) => client.Roster.ChangeAsync(plan.Request, default, cancel),
+                (client, cancel) => client.Roster.ChangeAsync(others.ForDefaultGroup(plan.Request), default, cancel),
                 cancellation
             );
             index = changed.Index;
         }
 
         await others.ApplyAsync(run, summary, cancellation);
+        await others.CheckNewGroupsAsync(run, plan.Now, request, summary, cancellation);
         if (run.IsJson)
         {
             await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>

@@ -76,10 +76,11 @@ internal static class StopVerb
             GroupChange others = await GroupChange.PlanAsync(run, groups, request, cancellation);
             MembersChanged changed = await connection.CallAsync(
                 CallKind.Members,
-                (client, cancel) => client.Roster.ChangeAsync(request, default, cancel),
+                (client, cancel) => client.Roster.ChangeAsync(others.ForDefaultGroup(request), default, cancel),
                 cancellation
             );
             await others.ApplyAsync(run, $"remove {member.Node}", cancellation);
+            await others.CheckNewGroupsAsync(run, view, request, $"remove {member.Node}", cancellation);
             bool isNotified = changed.Told.Contains(member.Node);
             if (run.IsJson)
             {

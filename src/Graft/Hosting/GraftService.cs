@@ -286,6 +286,9 @@ internal sealed partial class GraftService(
     private async Task WatchRemovedAsync(GraftNode node)
     {
         Removal removal = await node.Removed;
+
+        // If another group asks first, the node stops itself once it has left all groups.
+        bool stops = removal.ShallStop && removal.Group == GraftNode.DefaultGroup;
         Log.Removed(
             logger,
             node.Id,
@@ -296,7 +299,7 @@ internal sealed partial class GraftService(
                 : "The node is now idle. To rejoin as a new member, stop the node, delete its data directory "
                     + "and start it with the Join option."
         );
-        if (removal.ShallStop)
+        if (stops)
         {
             lifetime.StopApplication();
         }
