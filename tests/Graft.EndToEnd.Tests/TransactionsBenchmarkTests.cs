@@ -65,14 +65,11 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
                 "Graft.Bench",
                 ["transactions", "--dir", _root, "--seconds", duration, "--rounds", "1", "--json", .. options]
             );
-            double[] figures = new double[properties.Length];
-            for (int i = 0; i < figures.Length; i++)
-            {
-                figures[i] = await NumberAsync(properties[i]);
-            }
-
-            await AssertEndedAsync();
-            if (Array.TrueForAll(figures, static figure => figure > 0) && condition(figures))
+            if (
+                await TryReadFiguresAsync(properties) is { } figures
+                && Array.TrueForAll(figures, static figure => figure > 0)
+                && condition(figures)
+            )
             {
                 return figures;
             }
@@ -80,6 +77,27 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
             await _benchmark.DisposeAsync();
             _benchmark = null;
         }
+    }
+
+    // Returns null if the run ended without a commit, which the benchmark reports as an error.
+    private async Task<double[]?> TryReadFiguresAsync(string[] properties)
+    {
+        double[] figures = new double[properties.Length];
+        try
+        {
+            for (int i = 0; i < figures.Length; i++)
+            {
+                figures[i] = await NumberAsync(properties[i]);
+            }
+        }
+        catch (InvalidOperationException ended)
+            when (ended.Message.Contains("No transaction committed", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        await AssertEndedAsync();
+        return figures;
     }
 
     private async Task<double> NumberAsync(string property) =>
