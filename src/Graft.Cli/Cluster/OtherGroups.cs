@@ -221,7 +221,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         }
         catch (IOException)
         {
-            // Another node can answer.
+            // Another node can provide the list.
         }
         catch (OperationCanceledException)
         {

@@ -82,7 +82,7 @@ internal sealed class OpenWriters(SyncContext context, Action<TreePath> require)
             writer.NeedsListing
             || !writer.Holders.TrueForAll(holder => context.Local.FindWriter(path, holder) == holder);
 
-        // A descriptor that was closed and opened again looks unchanged, and only the hint of the open tells.
+        // A descriptor that was closed and opened again looks unchanged, so only the hint reveals the new open.
         return ((writer is { NeedsListing: false, Holders.Count: > 0 }) || List(entry, writer))
             && !context.HasUnreadHint(path);
     }
