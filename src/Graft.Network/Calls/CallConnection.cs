@@ -21,6 +21,7 @@ public sealed class CallConnection : IAsyncDisposable
     private readonly NodeAddress _address;
     private readonly Dialed _dialed;
     private readonly Outbox _outbox;
+    private readonly ResponseBatcher _batcher;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, PendingCall> _pending = [];
@@ -36,6 +37,7 @@ public sealed class CallConnection : IAsyncDisposable
     {
         (_options, _address, _dialed, _time) = (options, address, dialed, time);
         _outbox = new Outbox(options.QueuedBytesMax, time);
+        _batcher = new ResponseBatcher(_outbox, time);
         _lastReceivedAt = time.GetTimestamp();
         _timer = time.CreateTimer(
             static connection => ((CallConnection)connection!).OnTimer(),
@@ -212,7 +214,7 @@ public sealed class CallConnection : IAsyncDisposable
             }
 
             ulong id = ++_lastId;
-            if (!_outbox.TryAdd(FrameType.Request, id, head, body, out ulong position))
+            if (!_batcher.TryAddRequest(id, head, body, out ulong position))
             {
                 throw new CallNotSentException(
                     $"Cannot send the request to {_address}: the send queue is full, or the connection is closing."
@@ -355,7 +357,7 @@ public sealed class CallConnection : IAsyncDisposable
         if (TryTake(Planted.AnswersShifted && _pending.Count > 0 ? _pending.Keys.Min() : id, out PendingCall? call))
         {
             byte[] payload = body.Slice(CallCodec.ResponseHeadBytes).ToArray();
-            call.Complete(new CallReply(status, payload, retryAfter));
+            _batcher.Complete(call, new CallReply(status, payload, retryAfter));
         }
 
         return null;

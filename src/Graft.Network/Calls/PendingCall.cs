@@ -10,8 +10,7 @@ namespace Graft.Network;
 /// <param name="deadline">The deadline, as a timestamp.</param>
 /// <param name="onItem">Receives items pushed before the response.</param>
 internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadline, Action<ReadOnlyMemory<byte>>? onItem)
-    : IValueTaskSource<CallReply>,
-        ILongWork
+    : IValueTaskSource<CallReply>
 {
     private ManualResetValueTaskSourceCore<CallReply> _source = new() { RunContinuationsAsynchronously = true };
     private CallReply _reply;
@@ -26,27 +25,20 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
 
     internal ValueTask<CallReply> Task => new(this, _source.Version);
 
-    // No other node waits for the caller's continuation, which may run for any length of time.
-    bool ILongWork.IsUrgent => false;
+    /// <summary>Stores the response. Must be followed by one of the methods that resume the caller.</summary>
+    internal void SetReply(in CallReply reply) => _reply = reply;
 
-    internal void Complete(in CallReply reply)
-    {
-        _reply = reply;
-        if (SynchronizationContext.Current is not null || !InlineWork.TryAdd((ILongWork)this))
-        {
-            _source.SetResult(reply);
-        }
-    }
-
-    internal void Fail(Exception exception) => _source.SetException(exception);
-
-    void IThreadPoolWorkItem.Execute()
+    /// <summary>Runs the caller's continuation on the current thread.</summary>
+    internal void ResumeHere()
     {
         _source.RunContinuationsAsynchronously = false;
         _source.SetResult(_reply);
     }
 
-    void ILongWork.PassOn() => _source.SetResult(_reply);
+    /// <summary>Schedules the caller's continuation.</summary>
+    internal void ResumeElsewhere() => _source.SetResult(_reply);
+
+    internal void Fail(Exception exception) => _source.SetException(exception);
 
     CallReply IValueTaskSource<CallReply>.GetResult(short token) => _source.GetResult(token);
 

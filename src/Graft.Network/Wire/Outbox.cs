@@ -111,8 +111,16 @@ internal sealed class Outbox
     /// <param name="head">The first part of the body.</param>
     /// <param name="body">The rest of the body.</param>
     /// <param name="position">The stream position at which the frame ends; see <see cref="TakenPosition"/>.</param>
+    /// <param name="isDeferred">Whether the frame may wait for the next frame or <see cref="Flush"/>.</param>
     /// <returns>False if the outbox is full or closed, in which case nothing was queued.</returns>
-    internal bool TryAdd(FrameType type, ulong id, ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, out ulong position)
+    internal bool TryAdd(
+        FrameType type,
+        ulong id,
+        ReadOnlySpan<byte> head,
+        ReadOnlySpan<byte> body,
+        out ulong position,
+        bool isDeferred = false
+    )
     {
         int length = head.Length + body.Length;
         bool wakes;
@@ -131,7 +139,7 @@ internal sealed class Outbox
             body.CopyTo(destination[(FrameHeader.Size + head.Length)..]);
             Advance_NeedsLock(FrameHeader.Size + length);
             position = _position;
-            wakes = TakeWaiter_NeedsLock();
+            wakes = !isDeferred && TakeWaiter_NeedsLock();
         }
 
         WakeIf(wakes);
@@ -139,6 +147,18 @@ internal sealed class Outbox
     }
 
     internal bool TryAdd(FrameType type, ulong id) => TryAdd(type, id, default, default, out _);
+
+    /// <summary>Starts sending the deferred frames. Thread-safe.</summary>
+    internal void Flush()
+    {
+        bool wakes;
+        lock (_gate)
+        {
+            wakes = _filled > 0 && TakeWaiter_NeedsLock();
+        }
+
+        WakeIf(wakes);
+    }
 
     /// <summary>Adds a message to the current batch. Thread-safe.</summary>
     /// <returns>

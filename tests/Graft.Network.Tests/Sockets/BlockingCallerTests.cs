@@ -31,6 +31,27 @@ public sealed class BlockingCallerTests : IDisposable
         });
 
     [Fact]
+    public async Task After_responses_that_arrived_together() =>
+        await ServeAsync(async server =>
+        {
+            await using CallConnection calls = await OpenAsync(server);
+            for (int i = 0; i < Rounds; i++)
+            {
+                Task<CallReply>[] together;
+
+                // Gathering sends the requests in one write.
+                using (InlineWork.Gather())
+                {
+                    together = [.. Enumerable.Range(0, 8).Select(_ => CallAsync(calls))];
+                }
+
+                await together[0];
+                Block(CallAsync(calls));
+                Array.ForEach(together, static call => Block(call));
+            }
+        });
+
+    [Fact]
     public async Task After_opening_or_closing_a_connection() =>
         await ServeAsync(async server =>
         {
