@@ -128,6 +128,12 @@ internal sealed partial class DatabaseGuard
     /// </summary>
     internal bool HasHotJournal => _journal.IsHot() && _files.Length(FileRole.Main) > 0;
 
+    /// <summary>
+    /// Whether the file was put in place with a hot journal, and no process has begun the rollback. The cluster has
+    /// nothing of this file, and the journal may belong to another database, so the file may still be replaced.
+    /// </summary>
+    internal bool AwaitsFirstRollback => !IsReplicated && !_journal.IsInTransaction && HasHotJournal;
+
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 

@@ -43,7 +43,8 @@ internal interface IGuardedDatabases
 
     /// <summary>
     /// Returns whether SQLite may be changing a promoted database: a process holds one of its locks, or its journal is
-    /// hot. With <c>nolock=1</c> or a dot-file VFS, the journal is the only sign.
+    /// hot. With <c>nolock=1</c> or a dot-file VFS, the journal is the only sign. A journal that was copied into place
+    /// doesn't count until its rollback begins.
     /// </summary>
     bool IsInUse(int database);
 

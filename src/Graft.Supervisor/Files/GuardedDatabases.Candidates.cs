@@ -55,7 +55,8 @@ internal sealed partial class GuardedDatabases
                 isSent = false;
                 problem ??=
                     database.Guard?.HasHotJournal == true
-                        ? $"{database} has a hot journal. Open the database with SQLite to roll the journal back"
+                        ? $"{database} has a hot journal. If the journal belongs to this file, open the database with "
+                            + "SQLite to roll it back. Otherwise delete the journal, or replace the file"
                         : $"{database} is not a complete SQLite database";
             }
         }

@@ -287,7 +287,8 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     public bool IsPromoted(int database) => database != Unguarded;
 
     public bool IsInUse(int database) =>
-        _databases[database]!.Files!.IsLockedBySqlite || _databases[database]!.Guard!.HasHotJournal;
+        _databases[database]!.Files!.IsLockedBySqlite
+        || _databases[database]!.Guard is { HasHotJournal: true, AwaitsFirstRollback: false };
 
     public string PathOf(int database) => (database == Unguarded ? _found : _databases[database])!.ToString();
 
@@ -436,7 +437,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             return false;
         }
 
-        bool isPrepared = !guard.IsBusy && guard.TryCheckpoint();
+        bool isPrepared = !guard.IsBusy && (guard.AwaitsFirstRollback || guard.TryCheckpoint());
         IsReleaseDelayed = !isPrepared && guard.IsBusy;
         return isPrepared;
     }

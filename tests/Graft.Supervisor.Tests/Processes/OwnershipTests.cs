@@ -378,19 +378,31 @@ public sealed class OwnershipTests : IDisposable
     }
 
     [Fact]
+    public void A_database_can_be_replaced_after_the_journal_of_its_replacement_was_copied()
+    {
+        CreateCrashedDatabase();
+        using NodeDouble node = _folder.Start("sh", "-c", "echo ready; read line");
+        node.WaitFor(() => node.Output == "ready\n");
+        using var create = new TypedLine(node, _folder.Folder, "$GRAFT python3 sql.py app.db 'create table old(a)'");
+        Assert.Equal(0, create.WaitForExitCode());
+        using var journal = new TypedLine(node, _folder.Folder, "$GRAFT cp crashed.db-journal app.db-journal");
+        Assert.NotEqual(0, journal.WaitForExitCode());
+
+        using var main = new TypedLine(
+            node,
+            _folder.Folder,
+            "$GRAFT sh -c 'cp crashed.db app.db && python3 sql.py app.db \"select 1 from t\"'"
+        );
+
+        Assert.Equal(0, main.WaitForExitCode());
+        Assert.Equal("[('t',)]", _folder.QueryCopy("select name from sqlite_master"));
+        Assert.Equal("[(1,)]", _folder.QueryCopy("select a = zeroblob(500000) from t"));
+    }
+
+    [Fact]
     public void A_command_fails_if_the_rollback_of_a_copied_database_is_not_replicated()
     {
-        _folder.Type(
-            "python3",
-            "-c",
-            """
-            import os, sqlite3
-            c = sqlite3.connect("crashed.db", isolation_level=None)
-            c.executescript("create table t as select zeroblob(500000) a; pragma cache_size=1")
-            c.executescript("begin; update t set a = randomblob(500000)")
-            os._exit(0)
-            """
-        );
+        CreateCrashedDatabase();
         using NodeDouble node = _folder.Start("sh", "-c", "echo ready; read line");
         node.WaitFor(() => node.Output == "ready\n");
         node.Hold(true);
@@ -521,4 +533,17 @@ public sealed class OwnershipTests : IDisposable
         node.Ask("pragma wal_checkpoint");
         return node;
     }
+
+    private void CreateCrashedDatabase() =>
+        _folder.Type(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            c = sqlite3.connect("crashed.db", isolation_level=None)
+            c.executescript("create table t as select zeroblob(500000) a; pragma cache_size=1")
+            c.executescript("begin; update t set a = randomblob(500000)")
+            os._exit(0)
+            """
+        );
 }
