@@ -60,7 +60,7 @@ public sealed class ResponseBatcherTests
 
             Request();
             _time.MoveToNext().ForEach(static timer => timer());
-            Assert.True(others.Wait(HangLimit.Duration));
+            Assert.True(others.Wait(HangLimit.Duration, TestContext.Current.CancellationToken));
             writes.Add(_output.WaitForWrite());
             Request();
             writes.Add(_output.WaitForWrite());
@@ -189,7 +189,11 @@ public sealed class ResponseBatcherTests
 
         public override void Complete(Exception? exception = null) => throw new NotSupportedException();
 
-        internal Task<int> NextWriteAsync() => _writes.Reader.ReadAsync().AsTask().WaitAsync(HangLimit.Duration);
+        internal Task<int> NextWriteAsync() =>
+            _writes
+                .Reader.ReadAsync(TestContext.Current.CancellationToken)
+                .AsTask()
+                .WaitAsync(HangLimit.Duration, TestContext.Current.CancellationToken);
 
 #pragma warning disable VSTHRD002 // Blocking is the behavior under test.
         internal int WaitForWrite() => NextWriteAsync().GetAwaiter().GetResult();
