@@ -247,13 +247,18 @@ internal sealed class ProgramFiles : IDisposable
             (digest is null && !ContentDigest.HasHotJournal(path))
             || content.Covers(path, digest)
             || replica is not { Pages: not null }
-            || !content.IsRecordOf(path, ContentDigest.Compute(replica, cancellation))
         )
         {
             return false;
         }
 
-        _warn(SetAsideFiles.Describe(_aside.Save(Path.GetFileName(path), replica, cancellation)));
+        ulong replicated = ContentDigest.Compute(replica, cancellation);
+        if (!content.IsRecordOf(path, replicated))
+        {
+            return false;
+        }
+
+        _warn(SetAsideFiles.Describe(_aside.Save(Path.GetFileName(path), replica, replicated, cancellation)));
         return true;
     }
 

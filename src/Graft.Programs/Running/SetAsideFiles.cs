@@ -29,7 +29,7 @@ internal sealed class SetAsideFiles(string home)
     {
         if (Path.GetExtension(aside).StartsWith(Replaced, StringComparison.Ordinal))
         {
-            return "A database changed while its directory wasn't replicated, and has replaced the cluster's version, "
+            return "A database changed while its directory wasn't replicated, and replaces the cluster's version, "
                 + $"which was saved as {aside}. To go back to that version, run this command on the machine that runs "
                 + $"the application: {RestoreCommand("DATABASE", aside)}. Delete the file when you no longer need it.";
         }
@@ -79,30 +79,51 @@ internal sealed class SetAsideFiles(string home)
     }
 
     /// <summary>Saves a replicated database in the node's data directory, and returns the copy's path.</summary>
-    internal string Save(string fileName, ITreeContent database, CancellationToken cancellation)
+    /// <remarks>An import may fail and be repeated, so an existing copy with the same digest is used again.</remarks>
+    internal string Save(string fileName, ITreeContent database, ulong digest, CancellationToken cancellation)
     {
-        string aside = NextName(Path.Join(home, fileName), Replaced);
-        string draft = Path.Join(home, "program-files-draft");
-        using (var file = new FileStream(draft, FileMode.Create, FileAccess.Write))
+        string path = Path.Join(home, fileName);
+        if (Array.Find(Find(), IsCopy) is { } existing)
         {
-            if (!OperatingSystem.IsWindows())
-            {
-                File.SetUnixFileMode(draft, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            }
-
-            byte[] buffer = new byte[1 << 16];
-            while (database.Read(file.Position, buffer) is > 0 and int read)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                file.Write(buffer, 0, read);
-            }
-
-            file.Flush(flushToDisk: true);
+            return existing;
         }
 
-        File.AppendAllLines(_list, [aside]);
-        File.Move(draft, aside);
+        string aside = NextName(path, Replaced);
+        string draft = Path.Join(home, "program-files-draft");
+        try
+        {
+            Write(draft, database, cancellation);
+            File.AppendAllLines(_list, [aside]);
+            File.Move(draft, aside);
+        }
+        finally
+        {
+            File.Delete(draft);
+        }
+
         return aside;
+
+        bool IsCopy(string saved) =>
+            saved.StartsWith(path + Replaced, StringComparison.Ordinal)
+            && ContentDigest.Compute(saved, hashes: null, cancellation) == digest;
+    }
+
+    private static void Write(string path, ITreeContent database, CancellationToken cancellation)
+    {
+        using var file = new FileStream(path, FileMode.Create, FileAccess.Write);
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+
+        byte[] buffer = new byte[1 << 16];
+        while (database.Read(file.Position, buffer) is > 0 and int read)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            file.Write(buffer, 0, read);
+        }
+
+        file.Flush(flushToDisk: true);
     }
 
     // Returns the first free name. A name is taken if that file exists, or if the move would overwrite a sidecar file

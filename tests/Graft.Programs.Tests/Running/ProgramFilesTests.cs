@@ -388,6 +388,10 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         }
 
         Assert.Equal(isNewer, files.TryPrepareImport(Name, _machine.Tree, TestContext.Current.CancellationToken));
+
+        // An import that failed is repeated, and must not save another copy.
+        Assert.Equal(isNewer, files.TryPrepareImport(Name, _machine.Tree, TestContext.Current.CancellationToken));
+        Assert.Equal(isNewer ? 1 : 0, Directory.GetFiles(_folder.FullName, "*.replaced*").Length);
         string saved = Path.Join(_folder.FullName, "app.db.replaced");
         Assert.Equal(isNewer ? page : null, File.Exists(saved) ? ReadBytes(saved) : null);
         Assert.Equal(isNewer, files.DescribeUnreplicated().Notes.Contains(saved, StringComparison.Ordinal));
