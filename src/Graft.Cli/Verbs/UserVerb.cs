@@ -18,7 +18,7 @@ internal static class UserVerb
             [
                 "The permissions admin, read and write apply to the whole database. The",
                 "permissions read:TABLE and write:TABLE apply to a single table. A write",
-                "statement that also reads rows requires the read permission as well. Schema",
+                "statement that also reads a table requires read or read:TABLE as well. Schema",
                 "changes require both the read and the write permission.",
                 "Nodes started with --secret-file require authentication. You can always",
                 "authenticate with the cluster secret, for example to create the first user or to",
