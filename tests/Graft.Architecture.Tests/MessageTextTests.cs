@@ -10,7 +10,7 @@ public sealed partial class MessageTextTests
     // The files that may inspect a message, each with the reason that no typed signal exists.
     private static readonly Dictionary<string, string> Allowed = new(StringComparer.Ordinal)
     {
-        ["src/Graft.Cli/Calls/NodeErrorText.cs"] = "released nodes send no other signal",
+        ["src/Graft.Cli/Failures/NodeErrorText.cs"] = "released nodes send no other signal",
         ["src/Graft.Cli/Failures/SqlExcerpt.cs"] = "SQLite's syntax error quotes the token",
         ["src/Graft.Cli/Nodes/LineLogger.cs"] = "avoids printing the same text twice, whatever the wording",
         ["src/Graft.Cli/Verbs/BenchVerb.cs"] = "SQLite reports an existing table as SQLITE_ERROR",

@@ -11,6 +11,9 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     // Only the third node has a state machine for this group.
     private static readonly GroupId Unhosted = new(200);
 
+    // The third node is a member of this group, but has no state machine for it.
+    private static readonly GroupId UnhostedByThird = new(201);
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
     private readonly List<GraftNode> _nodes = [];
     private readonly List<GraftGroup> _shards = [];
@@ -25,7 +28,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     {
         for (int i = 0; i < 3; i++)
         {
-            bool hostsAll = i == 2;
+            GroupId missing = i == 2 ? UnhostedByThird : Unhosted;
             var options = new NodeOptions
             {
                 DataDirectory = Path.Join(_directory.FullName, $"{i}"),
@@ -38,9 +41,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
                 options.Join.Add(_nodes[0].Address);
             }
 
-            _nodes.Add(
-                await GraftNode.StartAsync(options, id => id != Unhosted || hostsAll ? new Idle() : null, Cancellation)
-            );
+            _nodes.Add(await GraftNode.StartAsync(options, id => id != missing ? new Idle() : null, Cancellation));
         }
 
         await UntilAsync(_nodes[0].Group(), static view => view.Membership.IncomingVoters.Length == 3);
@@ -145,7 +146,40 @@ public sealed class OtherGroupsTests : IAsyncLifetime
         await AssertThirdIsAsync(null);
     }
 
-    private static async Task UntilAsync(GraftGroup group, Predicate<MembersView> isDone)
+    [Fact]
+    public async Task A_node_stops_after_the_last_group_has_removed_it()
+    {
+        TestTerminal stop = await RunAsync(0, "stop", $"{Third.Id}", "--json");
+
+        Assert.Contains("\"told\":true", stop.Out, StringComparison.Ordinal);
+        Assert.Null(await Third.Failed.WaitAsync(Limit, Cancellation));
+    }
+
+    [Fact]
+    public async Task Stop_warns_if_a_group_could_not_notify_the_node()
+    {
+        GraftGroup shard = await _nodes[0].CreateGroupAsync(UnhostedByThird, Limit, Cancellation);
+        await shard.WriteAsync(new byte[1], cancellation: Cancellation);
+
+        TestTerminal stop = await RunAsync(0, "stop", $"{Third.Id}");
+
+        Assert.Contains("did not respond to the shutdown request", stop.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_removed_with_keep_running_can_be_added_back()
+    {
+        await RunAsync(0, "member", "remove", $"{Third.Id}", "--yes", "--keep-running");
+        await AssertThirdIsAsync(null);
+
+        await RunAsync(0, "member", "add", $"{Third.Address}", "--yes");
+        await UntilAsync(_nodes[0].Group(), view => view.Find(Third.Id) is { Phase: CatchUpPhase.CaughtUp });
+
+        Assert.False((await Third.Removed).ShallStop);
+        Assert.False(Third.Failed.IsCompleted);
+    }
+
+    internal static async Task UntilAsync(GraftGroup group, Predicate<MembersView> isDone)
     {
         while (await group.Roster.ListAsync(Limit, Cancellation) is var view && (view.IsChanging || !isDone(view)))
         {
@@ -167,7 +201,7 @@ public sealed class OtherGroupsTests : IAsyncLifetime
     private Task<TestTerminal> RunAsync(int code, params string[] typed) =>
         new TestTerminal().ExpectAsync(code, [.. typed, "-c", $"{_nodes[0].Address}", "--timeout", "5m"]);
 
-    private sealed class Idle : IStateMachine, IStateImage
+    internal sealed class Idle : IStateMachine, IStateImage
     {
         public ValueTask ApplyAsync(CommandBatch batch) => default;
 

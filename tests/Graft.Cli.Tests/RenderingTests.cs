@@ -420,6 +420,33 @@ public sealed class RenderingTests
         Assert.Equal(["members: 127.0.0.1:8080, 127.0.0.1:8081, 127.0.0.1:8082, n4"], failure.Facts);
     }
 
+    [Theory]
+    [InlineData(2, "DEGRADED", "group g100: the voter 127.0.0.1:8082 is not responding\n")]
+    [InlineData(1, "NO LEADER", "group g100: no leader with a quorum responds, so writes fail\n")]
+    public void The_status_names_a_group_whose_voters_are_down(int up, string word, string problem)
+    {
+        var groups = new OtherGroups([new OtherGroups.Row(new GroupId(100), View(up), null!)], []);
+        MemberHealth vitals = MemberHealth.None with { Groups = groups };
+
+        string status = StatusText.ForPeople(new ClusterId(42), View(3), vitals, TableFormat.Plain);
+
+        Assert.Contains($"  {word}  3/3 voters up", status, StringComparison.Ordinal);
+        Assert.Contains(problem, status, StringComparison.Ordinal);
+        Assert.Equal(0, ClusterHealth.Of(View(3), vitals).CanLose);
+    }
+
+    [Fact]
+    public void The_watch_line_and_the_JSON_report_unknown_groups()
+    {
+        MemberHealth vitals = MemberHealth.None with { WhyGroupsUnknown = OtherGroups.NotListed };
+
+        string line = StatusText.Line(DateTimeOffset.UnixEpoch, View(3), vitals);
+        string json = StatusText.Json(new ClusterId(42), View(3), vitals);
+
+        Assert.EndsWith(" groups=unknown", line, StringComparison.Ordinal);
+        Assert.Contains("\"groupsUnknown\":true", json, StringComparison.Ordinal);
+    }
+
     private static SqlRows Rows(string[] columns, params SqlValue[] values) =>
         new(0, [.. columns.Select(name => new SqlColumn(name, "", ""))], values, 0, 0);
 

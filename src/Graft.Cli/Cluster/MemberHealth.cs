@@ -18,6 +18,9 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>The application's other Raft groups, if they were queried.</summary>
     internal OtherGroups Groups { get; init; } = OtherGroups.None;
 
+    /// <summary>Why the query for <see cref="Groups"/> failed, or null if it didn't.</summary>
+    internal string? WhyGroupsUnknown { get; init; }
+
     /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>

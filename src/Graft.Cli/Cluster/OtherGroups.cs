@@ -11,6 +11,8 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     /// <summary>The number of concurrent calls, well below a node's limit for one connection.</summary>
     internal const int CallsMax = 256;
 
+    internal const string NotListed = "no node responded with the list of the cluster's Raft groups";
+
     private const int NamesMax = 5;
 
     internal static readonly OtherGroups None = new([], []);
@@ -19,6 +21,12 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan SettlingTime = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// Whether a node listed the application's groups, even if there were none. False for servers, which manage their
+    /// groups themselves, and for older nodes.
+    /// </summary>
+    internal bool IsListed { get; init; }
 
     /// <summary>Names the first few groups, and counts the rest.</summary>
     internal static string Describe(IReadOnlyCollection<GroupId> groups) =>
@@ -38,22 +46,23 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         };
 
     /// <summary>Connects to the members, and queries the groups.</summary>
-    /// <exception cref="FailureException">No node responds, so there may be any number of groups.</exception>
+    /// <exception cref="FailureException">No member lists the groups, so there may be any number of them.</exception>
     internal static async Task<OtherGroups> QueryAsync(Invocation run, MembersView view, CancellationToken cancellation)
     {
-        foreach (TimeSpan timeout in new[] { ConnectTimeout, run.Timeout })
+        foreach (bool isLastAttempt in new[] { false, true })
         {
+            TimeSpan timeout = isLastAttempt ? run.Timeout : ConnectTimeout;
             await Task.WhenAll(
                 AddressesOf(run, view).Select(node => TryConnectAsync(run, node, timeout, cancellation))
             );
-            if (await TryQueryAsync(run, view, cancellation) is { } groups)
+            if (await TryQueryAsync(run, view, cancellation, isLastAttempt) is { } groups)
             {
                 return groups;
             }
         }
 
         throw new FailureException(
-            new Failure(FailureCode.Unreachable, "no node responded with the list of the cluster's Raft groups")
+            new Failure(FailureCode.Unreachable, NotListed)
             {
                 IsRetryable = true,
                 Hints = [$"graft status{run.Seeds.CommandSuffix}"],
@@ -62,11 +71,17 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     }
 
     /// <summary>Queries the groups over the connections that are already open.</summary>
-    /// <returns>Null if no node responds.</returns>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="view">The default group's members.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <param name="isLastAttempt">Whether to ignore the members that this machine has failed to connect to.</param>
+    /// <returns>Null if the groups are unknown.</returns>
+    /// <exception cref="FailureException">A member refuses to list the groups, and no other lists them.</exception>
     internal static async Task<OtherGroups?> TryQueryAsync(
         Invocation run,
         MembersView view,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        bool isLastAttempt = false
     )
     {
         var nodes = new List<CallConnection>();
@@ -83,11 +98,31 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             }
         }
 
-        // A witness knows only the groups that it hosts, so ask it last.
-        nodes = [.. nodes.OrderBy(node => view.Find(node.Server.Node) is not { Member.IsWitness: false })];
-        if (await TryListGroupsAsync(run, nodes, cancellation) is not { } groups)
+        // A witness knows only the groups that it hosts, and a former member's list is out of date.
+        List<CallConnection> full = nodes.FindAll(node => view.Find(node.Server.Node) is { Member.IsWitness: false });
+        nodes = [.. full, .. nodes.Except(full)];
+        KnownGroups listing = await KnownGroups.QueryAsync(run, nodes, full, cancellation);
+        if (listing.IsManaged)
         {
-            return null;
+            return None;
+        }
+
+        if (listing.Groups is not { } groups)
+        {
+            if (listing.Refusal is { } refusal)
+            {
+                throw new FailureException(refusal);
+            }
+
+            // During an upgrade, any member that hasn't responded may be able to list the groups.
+            bool isAnyMissing =
+                !isLastAttempt
+                && view.Members.Any(member =>
+                    !member.Member.IsWitness
+                    && ClusterHealth.IsUp(view, member)
+                    && !full.Exists(node => node.Server.Node == member.Node)
+                );
+            return listing.AreAllOlder && !isAnyMissing ? None : null;
         }
 
         OtherGroups first = await ListMembersAsync(run, nodes, groups, cancellation);
@@ -98,7 +133,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
         // A group that is being created or deleted has no leader for a moment, which is not a fault.
         await Task.Delay(SettlingTime, run.Terminal.Time, CancellationToken.None);
-        if (await TryListGroupsAsync(run, nodes, cancellation) is not { } remaining)
+        if (await KnownGroups.QueryAsync(run, full, full, cancellation) is not { Groups: { } remaining })
         {
             return first;
         }
@@ -109,44 +144,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             [.. first.Leaderless.Intersect(remaining)],
             cancellation
         );
-        return new OtherGroups([.. first.Led.Concat(second.Led).OrderBy(static row => row.Id)], second.Leaderless);
-    }
-
-    // Returns null if no node responds.
-    private static async Task<List<GroupId>?> TryListGroupsAsync(
-        Invocation run,
-        List<CallConnection> nodes,
-        CancellationToken cancellation
-    )
-    {
-        List<GroupId>? found = null;
-        foreach (CallConnection node in nodes)
-        {
-            CallReply? reply = await TryCallAsync(
-                node,
-                CallMethod.ListKnownGroups,
-                GraftNode.DefaultGroup,
-                [],
-                run.OutageTimeout,
-                cancellation
-            );
-            if (reply is { Status: ReplyStatus.Done } done && GroupList.TryRead(done.Body.Span) is { } groups)
-            {
-                return [.. groups];
-            }
-
-            // Older nodes reject the method. A node that is busy or stopping says nothing about the groups.
-            if (
-                reply is { } failed
-                && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
-                && failure.Reason is not (RejectReason.Overloaded or RejectReason.Stopping or RejectReason.TimedOut)
-            )
-            {
-                found = [];
-            }
-        }
-
-        return found;
+        return second with { Led = [.. first.Led.Concat(second.Led).OrderBy(static row => row.Id)] };
     }
 
     /// <summary>Makes one call.</summary>
@@ -262,7 +260,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             groups.RemoveAll(led.ContainsKey);
         }
 
-        return new OtherGroups([.. led.Values], groups);
+        return new OtherGroups([.. led.Values], groups) { IsListed = true };
 
         async Task<Row?> TryListAsync(CallConnection node, GroupId group) =>
             ResultOf(await TryCallAsync(node, CallMethod.ListMembers, group, [], run.OutageTimeout, cancellation))

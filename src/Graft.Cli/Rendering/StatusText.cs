@@ -29,12 +29,18 @@ internal static class StatusText
             : HealthFormatter.OtherCluster(view, vitals) is { Length: > 0 } other ? other
             : Advice(view, commandSuffix) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
-        return $"{cluster}  {ClusterHealth.Of(view, vitals)}\n\n{MembersText.Table(view, vitals, shape)}\n"
+        string scope = vitals.WhyGroupsUnknown is null ? "" : " (default group only)";
+        return $"{cluster}  {ClusterHealth.Of(view, vitals)}{scope}\n\n{MembersText.Table(view, vitals, shape)}\n"
             + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Groups(view, vitals, commandSuffix)}{advice}";
     }
 
     private static string Groups(MembersView view, MemberHealth vitals, string commandSuffix)
     {
+        if (vitals.WhyGroupsUnknown is { } reason)
+        {
+            return $"the state of any other groups is unknown: {reason}\n";
+        }
+
         var text = new StringBuilder();
         foreach (GroupFinding finding in GroupFinding.Of(view, vitals.Groups))
         {
@@ -81,7 +87,9 @@ internal static class StatusText
                 CultureInfo.InvariantCulture,
                 $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
                     + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
-            ) + (vitals.Program is { } program ? $" application={program.Key}" : "");
+            )
+            + (vitals.Program is { } program ? $" application={program.Key}" : "")
+            + (vitals.WhyGroupsUnknown is null ? "" : " groups=unknown");
     }
 
     internal static string Line(DateTimeOffset now, LeaderlessView view) =>
@@ -121,6 +129,11 @@ internal static class StatusText
             if (vitals.Unreported.Count > 0)
             {
                 json.WriteNumber("unreportedMembers", vitals.Unreported.Count);
+            }
+
+            if (vitals.WhyGroupsUnknown is not null)
+            {
+                json.WriteBoolean("groupsUnknown", true);
             }
 
             if (GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings)

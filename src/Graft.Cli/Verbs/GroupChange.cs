@@ -10,6 +10,9 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
 {
     private const string NoResponse = "no leader responded";
 
+    /// <summary>The groups as they were when the change was planned.</summary>
+    private OtherGroups Before { get; init; } = OtherGroups.None;
+
     /// <summary>Names the groups that have a plan.</summary>
     internal string Names => OtherGroups.Describe([.. Steps.Select(static step => step.Group.Id)]);
 
@@ -93,7 +96,7 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
                     Hints = [$"graft status{run.Seeds.CommandSuffix}"],
                 }
             )
-            : new GroupChange(steps, unplanned);
+            : new GroupChange(steps, unplanned) { Before = groups };
     }
 
     /// <summary>
@@ -104,7 +107,7 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
         Steps.Count + Unplanned.Count == 0 ? request : request with { StopRemoved = false };
 
     /// <summary>Checks that no group was created with the old members after the change had been planned.</summary>
-    /// <exception cref="FailureException">Some groups still need the change.</exception>
+    /// <exception cref="FailureException">Some groups still need the change, or may need it.</exception>
     internal async Task CheckNewGroupsAsync(
         Invocation run,
         MembersView view,
@@ -113,13 +116,32 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
         CancellationToken cancellation
     )
     {
-        if (
-            Steps.Count == 0
-            || request.Change.Edits.IsEmpty
-            || await OtherGroups.TryQueryAsync(run, view, cancellation) is not { } groups
-        )
+        if (!Before.IsListed || request.Change.Edits is not [var edit])
         {
             return;
+        }
+
+        // A removed node no longer learns of new groups.
+        if (edit.Verb == MembershipVerb.Remove)
+        {
+            view = view with { Members = [.. view.Members.Where(member => member.Node != edit.Node)] };
+        }
+
+        OtherGroups groups;
+        try
+        {
+            groups = await OtherGroups.QueryAsync(run, view, cancellation);
+        }
+        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Incomplete, "failed to check for groups that were created during this command")
+                {
+                    Facts = [failed.Failure.Message, .. failed.Failure.Facts, "all known groups have the change"],
+                    IsRetryable = true,
+                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+                }
+            );
         }
 
         HashSet<GroupId> planned = [.. Steps.Select(static step => step.Group.Id)];
@@ -129,16 +151,20 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
                 .Led.Where(row => !planned.Contains(row.Id) && IsNeeded(row.View, request))
                 .Select(static row => row.Id),
         ];
+        string reason = left.Count > 0 ? "created or changed while this command was running" : NoResponse;
+        left.AddRange(groups.Leaderless.Except(Before.Led.Select(static row => row.Id)));
         if (left.Count > 0)
         {
-            throw Incomplete(run, summary, left, $"{left[0]}: created or changed while this command was running");
+            throw Incomplete(run, summary, left, $"{left[0]}: {reason}");
         }
     }
 
     /// <summary>Applies exactly the planned changes.</summary>
+    /// <returns>For a removal, whether the node acknowledged the notification from every group.</returns>
     /// <exception cref="FailureException">Some groups may still need the change.</exception>
-    internal async Task ApplyAsync(Invocation run, string summary, CancellationToken cancellation)
+    internal async Task<bool> ApplyAsync(Invocation run, string summary, CancellationToken cancellation)
     {
+        bool isNotified = true;
         List<GroupId> left = [.. Unplanned];
         string? reason = left.Count > 0 ? $"{left[0]}: {NoResponse}" : null;
         foreach (Step[] batch in Steps.Chunk(OtherGroups.CallsMax))
@@ -150,7 +176,12 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
             );
             for (int i = 0; i < batch.Length; i++)
             {
-                if (OtherGroups.ResultOf(replies[i]) is null)
+                if (OtherGroups.ResultOf(replies[i]) is { } result)
+                {
+                    // The result lists the removed nodes that acknowledged, and a command removes at most one.
+                    isNotified &= !result.Answer.IsEmpty;
+                }
+                else
                 {
                     left.Add(batch[i].Group.Id);
                     reason ??= $"{batch[i].Group.Id}: {Explain(replies[i])}";
@@ -158,10 +189,7 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
             }
         }
 
-        if (reason is not null)
-        {
-            throw Incomplete(run, summary, left, reason);
-        }
+        return reason is null ? isNotified : throw Incomplete(run, summary, left, reason);
     }
 
     private static FailureException Incomplete(Invocation run, string summary, List<GroupId> left, string reason) =>

@@ -81,18 +81,33 @@ internal static class StatusVerb
     )
     {
         MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
-        OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation);
-
-        // A check must not pass without the list of groups. Without any report, it fails anyway.
-        return vitals with
+        try
         {
-            Groups = groups
-                ?? (
-                    isCheck && vitals.All.Count > 0 && vitals.Unreported.Count == 0
-                        ? await OtherGroups.QueryAsync(run, view, cancellation)
-                        : OtherGroups.None
-                ),
-        };
+            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation);
+
+            // A check must not pass without the list of groups. With a missing report, it fails anyway.
+            if (groups is null && isCheck && vitals.Unreported.Count == 0)
+            {
+                groups = await OtherGroups.QueryAsync(run, view, cancellation);
+            }
+
+            return groups is null
+                ? vitals with
+                {
+                    WhyGroupsUnknown = OtherGroups.NotListed,
+                }
+                : vitals with
+                {
+                    Groups = groups,
+                };
+        }
+        catch (FailureException refused) when (!isCheck && refused.Failure.Code != FailureCode.Interrupted)
+        {
+            return vitals with
+            {
+                WhyGroupsUnknown = string.Join(": ", refused.Failure.Facts.Prepend(refused.Failure.Message)),
+            };
+        }
     }
 
     private static string Summarize(ClusterHealth health, MemberHealth vitals)

@@ -79,9 +79,11 @@ internal static class StopVerb
                 (client, cancel) => client.Roster.ChangeAsync(others.ForDefaultGroup(request), default, cancel),
                 cancellation
             );
-            await others.ApplyAsync(run, $"remove {member.Node}", cancellation);
+            bool isNotifiedByOthers = await others.ApplyAsync(run, $"remove {member.Node}", cancellation);
             await others.CheckNewGroupsAsync(run, view, request, $"remove {member.Node}", cancellation);
-            bool isNotified = changed.Told.Contains(member.Node);
+
+            // The node stops only once it knows that it has left every group.
+            bool isNotified = isNotifiedByOthers && changed.Told.Contains(member.Node);
             if (run.IsJson)
             {
                 await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>

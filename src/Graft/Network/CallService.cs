@@ -47,10 +47,10 @@ internal sealed class CallService(
                 : Done(default);
         }
 
-        // An empty list reveals no data either.
+        // This constant response reveals no data either.
         if (request.Method == CallMethod.ListKnownGroups && ManagesGroups)
         {
-            return Done(default) with { ChangedNothing = true };
+            return Done(GroupList.Encode([GroupRegistry.First])) with { ChangedNothing = true };
         }
 
         if (runtime.Find(request.Group) is not { } group)
@@ -78,7 +78,11 @@ internal sealed class CallService(
             }
             else if (GuardOf(request) is { } activeGuard && request.Method is not (CallMethod.Write or CallMethod.Read))
             {
-                activeGuard.Admit(request.Caller, request.Method);
+                // An application's guard can't name the internal method, and would permit it only to administrators.
+                activeGuard.Admit(
+                    request.Caller,
+                    request.Method == CallMethod.ListKnownGroups ? CallMethod.ListMembers : request.Method
+                );
             }
 
             return request.Method switch

@@ -56,7 +56,7 @@ public sealed record NodeSeams
 
     /// <summary>
     /// Whether the host maintains the members of its other groups and reports their health itself, so that
-    /// <see cref="CallMethod.ListKnownGroups"/> lists none.
+    /// <see cref="CallMethod.ListKnownGroups"/> lists only the default group.
     /// </summary>
     internal bool ManagesGroups { get; init; }
 

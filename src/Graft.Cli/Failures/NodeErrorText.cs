@@ -21,6 +21,11 @@ internal static class NodeErrorText
             || rejected.Message.Contains(StableText.UnknownMethod, StringComparison.Ordinal)
         );
 
+    /// <summary>Whether the node doesn't implement the called method.</summary>
+    internal static bool IsUnknownMethod(FailureReply failure) =>
+        failure.Reason == RejectReason.Malformed
+        && failure.Text.Contains(StableText.UnknownMethod, StringComparison.Ordinal);
+
     /// <summary>Whether a read names none of the databases of a <c>graft run</c> application, or several.</summary>
     internal static bool NeedsDatabaseName(RejectedException rejected) =>
         rejected.Reason == RejectReason.Malformed

@@ -1,0 +1,101 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Cli;
+
+/// <summary>The combined responses of a cluster's nodes to <see cref="CallMethod.ListKnownGroups"/>.</summary>
+internal sealed record KnownGroups
+{
+    /// <summary>The groups other than the default group, or null if no full member listed them.</summary>
+    internal List<GroupId>? Groups { get; private init; }
+
+    /// <summary>Whether the nodes are servers, which manage their groups themselves.</summary>
+    internal bool IsManaged { get; private init; }
+
+    /// <summary>Whether full members were queried, and all of them are too old to list groups.</summary>
+    internal bool AreAllOlder { get; private init; }
+
+    /// <summary>The first refusal by a full member, if none listed the groups.</summary>
+    internal Failure? Refusal { get; private init; }
+
+    /// <summary>Queries the nodes in order, until one provides a complete list.</summary>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="nodes">The nodes to query.</param>
+    /// <param name="full">The subset of the nodes that are members and not witnesses.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    internal static async Task<KnownGroups> QueryAsync(
+        Invocation run,
+        List<CallConnection> nodes,
+        List<CallConnection> full,
+        CancellationToken cancellation
+    )
+    {
+        int older = 0;
+        Failure? refusal = null;
+        foreach (CallConnection node in nodes)
+        {
+            CallReply? reply = await TryCallAsync(run, node, CallMethod.ListKnownGroups, cancellation);
+            if (reply is { Status: ReplyStatus.Done } done && GroupList.TryRead(done.Body.Span) is { } listed)
+            {
+                List<GroupId> groups = [.. listed];
+                if (groups.Contains(GraftNode.DefaultGroup))
+                {
+                    return new KnownGroups { IsManaged = true };
+                }
+
+                if (full.Contains(node))
+                {
+                    return new KnownGroups { Groups = groups };
+                }
+            }
+            else if (full.Contains(node) && RefusalOf(reply) is { } failure)
+            {
+                if (await IsOlderAsync(run, node, failure, cancellation))
+                {
+                    older++;
+                }
+                else
+                {
+                    refusal ??= new Failure(
+                        failure.Reason == RejectReason.Unauthorized ? FailureCode.Auth : FailureCode.Error,
+                        $"{node.Address} refused to list the cluster's Raft groups"
+                    )
+                    {
+                        Facts = [failure.Text.TrimEnd('.')],
+                    };
+                }
+            }
+        }
+
+        return new KnownGroups { AreAllOlder = older > 0 && older == full.Count, Refusal = refusal };
+    }
+
+    // A node that is busy or stopping has not refused, and may list the groups later.
+    private static FailureReply? RefusalOf(CallReply? reply) =>
+        reply is { Status: not ReplyStatus.Done } failed
+        && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
+        && failure.Reason is not (RejectReason.Overloaded or RejectReason.Stopping or RejectReason.TimedOut)
+            ? failure
+            : null;
+
+    // An older node consults its guard first, and guards permit unknown methods only to administrators. A newer node
+    // authorizes the method as ListMembers, so only an older node refuses the one and serves the other.
+    private static async Task<bool> IsOlderAsync(
+        Invocation run,
+        CallConnection node,
+        FailureReply failure,
+        CancellationToken cancellation
+    ) =>
+        NodeErrorText.IsUnknownMethod(failure)
+        || (
+            failure.Reason == RejectReason.Unauthorized
+            && await TryCallAsync(run, node, CallMethod.ListMembers, cancellation) is { Status: ReplyStatus.Done }
+        );
+
+    private static Task<CallReply?> TryCallAsync(
+        Invocation run,
+        CallConnection node,
+        ushort method,
+        CancellationToken cancellation
+    ) => OtherGroups.TryCallAsync(node, method, GraftNode.DefaultGroup, [], run.OutageTimeout, cancellation);
+}
