@@ -48,7 +48,7 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
     internal void Complete(PendingCall call, in CallReply reply)
     {
         call.SetReply(reply);
-        if (SynchronizationContext.Current is not null || !InlineWork.IsGathering)
+        if (SynchronizationContext.Current is not null || !InlineWork.IsServing)
         {
             call.ResumeElsewhere();
             return;
@@ -90,8 +90,10 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
             return;
         }
 
-        using (time.CreateTimer(static state => ((Batch)state!).OnStall(), batch, StallMax, Timeout.InfiniteTimeSpan))
+        // An ordinary timer would need a pool thread, and callers that block are the usual reason why none is free.
+        using (ITimer timer = NodeTimer.Create(time, static state => ((Batch)state!).OnStall(), batch))
         {
+            timer.Change(StallMax, Timeout.InfiniteTimeSpan);
             _running = batch;
             ResumeCallers(batch, start);
             _running = null;

@@ -7,7 +7,8 @@ namespace Graft.Network;
 /// A timer whose callback runs on a node thread, or on the timer thread itself, instead of the thread pool.
 /// </summary>
 /// <remarks>
-/// One thread serves all of these timers. There are few: one for each node's deadlines and one per peer link.
+/// One thread serves all of these timers. There are few: one for each node's deadlines, one per peer link, and one for
+/// each batch of responses whose callers are being resumed.
 /// </remarks>
 internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
 {
@@ -41,7 +42,7 @@ internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
             return simulated.CreateOwnTimer(callback, state);
         }
 
-        if (time is not IMachineClock)
+        if ((time is not IMachineClock && time != TimeProvider.System) || !TryStartThread())
         {
             return time.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
@@ -50,11 +51,6 @@ internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
         lock (Gate)
         {
             Timers.Add(timer);
-            if (!_isStarted)
-            {
-                _isStarted = true;
-                new Thread(Run) { IsBackground = true, Name = "graft-timer" }.UnsafeStart();
-            }
         }
 
         return timer;
@@ -92,6 +88,28 @@ internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
     }
 
     void IThreadPoolWorkItem.Execute() => _callback(_state);
+
+    private static bool TryStartThread()
+    {
+        lock (Gate)
+        {
+            try
+            {
+                if (!_isStarted)
+                {
+                    new Thread(Run) { IsBackground = true, Name = "graft-timer" }.UnsafeStart();
+                    _isStarted = true;
+                }
+
+                return true;
+            }
+            catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
+            {
+                // The process cannot create more threads. This timer uses the thread pool, and the next one retries.
+                return false;
+            }
+        }
+    }
 
     private static long After(TimeSpan time) =>
         time == Timeout.InfiniteTimeSpan

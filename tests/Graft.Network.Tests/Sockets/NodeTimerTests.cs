@@ -20,5 +20,20 @@ public sealed class NodeTimerTests
         Assert.Equal(!isBrief, await called.Task);
     }
 
+    [Fact] // a client uses this clock, and its callers may have exhausted the thread pool
+    public async Task A_timer_of_the_system_clock_does_not_need_the_thread_pool()
+    {
+        var called = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = NodeTimer.Create(
+            TimeProvider.System,
+            _ => called.TrySetResult(Thread.CurrentThread.IsThreadPoolThread),
+            new object()
+        );
+
+        timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+
+        Assert.False(await called.Task);
+    }
+
     private sealed class MachineClock : TimeProvider, IMachineClock;
 }
