@@ -20,11 +20,13 @@ internal sealed record KnownGroups
 
     /// <summary>Queries the nodes in order, until one provides a complete list.</summary>
     /// <param name="run">The current invocation.</param>
+    /// <param name="view">The default group's members.</param>
     /// <param name="nodes">The nodes to query.</param>
-    /// <param name="full">The subset of the nodes that are members and not witnesses.</param>
+    /// <param name="full">The subset of the nodes whose refusals count.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     internal static async Task<KnownGroups> QueryAsync(
         Invocation run,
+        MembersView view,
         List<CallConnection> nodes,
         List<CallConnection> full,
         CancellationToken cancellation
@@ -43,7 +45,7 @@ internal sealed record KnownGroups
                     return new KnownGroups { IsManaged = true };
                 }
 
-                if (full.Contains(node))
+                if (KnowsAllGroups(view, node.Server.Node))
                 {
                     return new KnownGroups { Groups = groups };
                 }
@@ -70,9 +72,13 @@ internal sealed record KnownGroups
         return new KnownGroups { AreAllOlder = older > 0 && older == full.Count, Refusal = refusal };
     }
 
-    // A node that is busy or stopping has not refused, and may list the groups later.
+    // A witness knows only the groups that it hosts, and a former member's list is out of date. A lagging follower
+    // catches up before it responds.
+    private static bool KnowsAllGroups(MembersView view, NodeId node) => view.Find(node) is { Member.IsWitness: false };
+
+    // A node that is busy, stopping or unable to catch up has not refused, and may list the groups later.
     private static FailureReply? RefusalOf(CallReply? reply) =>
-        reply is { Status: not ReplyStatus.Done } failed
+        reply is { Status: not (ReplyStatus.Done or ReplyStatus.NotRead) } failed
         && FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
         && failure.Reason is not (RejectReason.Overloaded or RejectReason.Stopping or RejectReason.TimedOut)
             ? failure

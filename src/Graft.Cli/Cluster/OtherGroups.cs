@@ -98,10 +98,12 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             }
         }
 
-        // A witness knows only the groups that it hosts, and a former member's list is out of date.
         List<CallConnection> full = nodes.FindAll(node => view.Find(node.Server.Node) is { Member.IsWitness: false });
         nodes = [.. full, .. nodes.Except(full)];
-        KnownGroups listing = await KnownGroups.QueryAsync(run, nodes, full, cancellation);
+
+        // If only a witness is reachable, its version is the only evidence of the cluster's version.
+        List<CallConnection> deciding = isLastAttempt && full.Count == 0 ? nodes : full;
+        KnownGroups listing = await KnownGroups.QueryAsync(run, view, nodes, deciding, cancellation);
         if (listing.IsManaged)
         {
             return None;
@@ -133,7 +135,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
         // A group that is being created or deleted has no leader for a moment, which is not a fault.
         await Task.Delay(SettlingTime, run.Terminal.Time, CancellationToken.None);
-        if (await KnownGroups.QueryAsync(run, full, full, cancellation) is not { Groups: { } remaining })
+        if (await KnownGroups.QueryAsync(run, view, full, full, cancellation) is not { Groups: { } remaining })
         {
             return first;
         }
@@ -206,7 +208,9 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         return addresses;
     }
 
-    private static async Task TryConnectAsync(
+    /// <summary>Connects to a node, or returns the connection that is already open.</summary>
+    /// <returns>Null if the node doesn't respond, or refuses the handshake.</returns>
+    internal static async Task<CallConnection?> TryConnectAsync(
         Invocation run,
         NodeAddress node,
         TimeSpan timeout,
@@ -215,11 +219,11 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     {
         try
         {
-            await run.Lines.OpenAsync(run, node, timeout, cancellation);
+            return await run.Lines.OpenAsync(run, node, timeout, cancellation);
         }
         catch (IOException)
         {
-            // Another node can provide the list.
+            return null;
         }
         catch (OperationCanceledException)
         {

@@ -34,7 +34,6 @@ internal static class ClusterChecks
     )
     {
         MembersView view;
-        OtherGroups groups;
         try
         {
             view = await connection.CallAsync(
@@ -42,7 +41,6 @@ internal static class ClusterChecks
                 (client, cancel) => client.Roster.ListAsync(default, cancel),
                 cancellation
             );
-            groups = await OtherGroups.QueryAsync(run, view, cancellation);
         }
         catch (FailureException failed) when (failed.Failure.Code is FailureCode.NoQuorum or FailureCode.Unreachable)
         {
@@ -50,7 +48,20 @@ internal static class ClusterChecks
             return false;
         }
 
-        AddMembers(checks, view, run.Seeds.CommandSuffix, groups);
+        try
+        {
+            AddMembers(checks, view, run.Seeds.CommandSuffix, await OtherGroups.QueryAsync(run, view, cancellation));
+        }
+        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+        {
+            AddMembers(checks, view, run.Seeds.CommandSuffix);
+            checks.Add(
+                CheckLevel.Fail,
+                $"the state of any groups other than the default group is unknown: {failed.Failure.Message}",
+                "run this command from a machine that can connect to the leader"
+            );
+        }
+
         return await AddNodesAsync(checks, run, view, backupAge, cancellation);
     }
 

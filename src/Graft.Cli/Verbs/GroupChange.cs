@@ -116,7 +116,12 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
         CancellationToken cancellation
     )
     {
-        if (!Before.IsListed || request.Change.Edits is not [var edit])
+        // An added node automatically joins the groups that were created without it.
+        if (
+            !Before.IsListed
+            || request.Change.Edits is not [var edit]
+            || edit.Verb is MembershipVerb.Add or MembershipVerb.AddLearner
+        )
         {
             return;
         }
@@ -131,6 +136,16 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
         try
         {
             groups = await OtherGroups.QueryAsync(run, view, cancellation);
+        }
+        catch (FailureException failed)
+            when (failed.Failure.Code == FailureCode.Unreachable
+                && Before is { Led: [], Leaderless: [] }
+                && !view.Members.Any(member => IsConnected(run, member))
+            )
+        {
+            // The removed node was the only reachable one. Repeating the command would not help.
+            run.Inform("no remaining member is reachable, so any groups created during this command were not changed");
+            return;
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
         {
@@ -191,6 +206,9 @@ internal sealed record GroupChange(IReadOnlyList<GroupChange.Step> Steps, IReadO
 
         return reason is null ? isNotified : throw Incomplete(run, summary, left, reason);
     }
+
+    private static bool IsConnected(Invocation run, MemberView member) =>
+        member.Address.Length > 0 && run.Lines.Find(NodeAddress.Parse(member.Address)) is not null;
 
     private static FailureException Incomplete(Invocation run, string summary, List<GroupId> left, string reason) =>
         new(

@@ -83,7 +83,7 @@ internal static class StatusVerb
         MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
         try
         {
-            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation);
+            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation, isLastAttempt: !isCheck);
 
             // A check must not pass without the list of groups. With a missing report, it fails anyway.
             if (groups is null && isCheck && vitals.Unreported.Count == 0)

@@ -109,10 +109,7 @@ internal sealed class CallService(
                 CallMethod.OfferSnapshot => await OfferSnapshotAsync(group, request),
                 CallMethod.Ready => await CheckReadyAsync(group),
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
-                CallMethod.ListKnownGroups => Done(GroupList.Encode(runtime.ListKnownGroups())) with
-                {
-                    ChangedNothing = true,
-                },
+                CallMethod.ListKnownGroups => await ListKnownGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),
@@ -371,6 +368,40 @@ internal sealed class CallService(
                 ChangedNothing = true,
             }
             : Malformed("a node's request to list groups");
+
+    private async ValueTask<CallReply> ListKnownGroupsAsync(
+        GroupActor group,
+        CallRequest request,
+        CancellationToken cancellation
+    )
+    {
+        if (group.Id != GroupRegistry.First)
+        {
+            return Malformed("a request to the default group to list groups");
+        }
+
+        // A former member can't catch up, so don't make the client wait for its timeout.
+        GroupView view = group.View;
+        if (view.Removed is not null || !view.Membership.Contains(runtime.Identity.Node))
+        {
+            return Failure(
+                ReplyStatus.NotRead,
+                RejectReason.NoLeader,
+                $"{runtime.Identity.Node} is not a member of {group.Id}. Send the request to a member."
+            );
+        }
+
+        // A follower may not have applied the creation of a group yet. A witness can't serve reads.
+        if (view.Role != Role.Leader && !view.IsWitness)
+        {
+            await NodeRuntime.ReadGroupsAsync(group, request.Remaining, cancellation);
+        }
+
+        return Done(GroupList.Encode(runtime.ListKnownGroups())) with
+        {
+            ChangedNothing = true,
+        };
+    }
 
     private static async ValueTask<CallReply> OfferSnapshotAsync(GroupActor group, CallRequest request)
     {

@@ -89,8 +89,9 @@ internal sealed partial class NodeRuntime
         }
     }
 
-    // Returns an upper bound on the index that was committed when this process started.
-    private static async Task<LogIndex> ReadGroupsAsync(
+    /// <summary>Waits until this node knows of every group that was created before the call.</summary>
+    /// <returns>An upper bound on the index that was committed when this process started.</returns>
+    internal static async Task<LogIndex> ReadGroupsAsync(
         GroupActor first,
         TimeSpan timeout,
         CancellationToken cancellation
