@@ -12,6 +12,8 @@ public sealed class KnownGroupsTests : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
     private readonly List<GraftNode> _nodes = [];
     private readonly List<ScriptedGuard> _guards = [];
+    private readonly TaskCompletionSource _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Func<GroupId, IStateMachine?>? _thirdFactory;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -25,6 +27,7 @@ public sealed class KnownGroupsTests : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _resumed.TrySetResult();
         await Task.WhenAll(_nodes.Select(static node => node.DisposeAsync().AsTask()));
         _directory.Delete(recursive: true);
     }
@@ -122,6 +125,76 @@ public sealed class KnownGroupsTests : IAsyncDisposable
         Assert.Equal((FailureCode.Incomplete, fact), (failed.Failure.Code, failed.Failure.Facts[0]));
     }
 
+    [Fact]
+    public async Task A_lagging_follower_lists_the_groups_only_after_it_has_caught_up()
+    {
+        _thirdFactory = id => id == Shard ? null : new OtherGroupsTests.Idle { Applied = _resumed.Task };
+        MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter, MemberKind.Voter);
+        await _nodes[0].Group().WriteAsync(new byte[1], cancellation: Cancellation);
+        await CreateShardAsync();
+        Invocation run = NewInvocation();
+        Invocation brief = GraftProgram.Read(["status", "--timeout", "500ms"], new TestTerminal().Terminal);
+        await using CallConnection third = await run.Lines.OpenAsync(run, _nodes[2].Address, Limit, Cancellation);
+
+        KnownGroups lagging = await KnownGroups.QueryAsync(brief, view, [third], [third], Cancellation);
+        _resumed.SetResult();
+        KnownGroups caughtUp = await KnownGroups.QueryAsync(run, view, [third], [third], Cancellation);
+
+        Assert.Null(lagging.Groups);
+        Assert.Null(lagging.Refusal);
+        Assert.Equal([Shard], caughtUp.Groups);
+    }
+
+    [Fact]
+    public async Task The_leader_can_be_removed_through_its_own_address()
+    {
+        await StartAsync(MemberKind.Voter, MemberKind.Voter, MemberKind.Voter);
+        await CreateShardAsync();
+
+        TestTerminal removed = await new TestTerminal().ExpectAsync(
+            0,
+            Arguments("member", "remove", $"{_nodes[0].Id}", "--yes")
+        );
+
+        Assert.EndsWith("the default group and group g100\n", removed.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Without_other_groups_the_only_reachable_member_can_be_removed()
+    {
+        MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
+        view = WithSecond(view, static member => member with { Address = "" });
+        var terminal = new TestTerminal();
+        Invocation run = GraftProgram.Read(Arguments("status"), terminal.Terminal);
+        var request = new MembersRequest(MembershipChange.None.Remove(_nodes[0].Id));
+        OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
+        GroupChange change = await GroupChange.PlanAsync(run, groups, request, Cancellation);
+
+        await change.CheckNewGroupsAsync(run, view, request, "remove", Cancellation);
+
+        Assert.Contains("no remaining member is reachable", terminal.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_doctor_reports_unknown_groups_and_runs_its_other_checks()
+    {
+        await StartAsync(MemberKind.Voter);
+        int calls = 0;
+        _guards[0].Reject = method =>
+            method == CallMethod.ListMembers && Interlocked.Increment(ref calls) > 1 ? Busy : null;
+
+        TestTerminal doctor = await new TestTerminal().ExpectAsync(8, Arguments("doctor"));
+
+        Assert.Contains("other than the default group is unknown", doctor.Out, StringComparison.Ordinal);
+        Assert.Contains("1 of 1 voter up", doctor.Out, StringComparison.Ordinal);
+    }
+
+    private MembersView WithSecond(MembersView view, Func<MemberView, MemberView> change) =>
+        view with
+        {
+            Members = [.. view.Members.Select(member => member.Node == _nodes[1].Id ? change(member) : member)],
+        };
+
     private async Task<MembersView> StartAsync(params MemberKind[] kinds)
     {
         foreach (MemberKind kind in kinds)
@@ -149,9 +222,9 @@ public sealed class KnownGroupsTests : IAsyncDisposable
                 Network = new SocketNetwork(new SocketNetworkOptions()),
                 Guard = _guards[^1],
             };
-            _nodes.Add(
-                await GraftNode.StartAsync(options, seams, static _ => new OtherGroupsTests.Idle(), Cancellation)
-            );
+            Func<GroupId, IStateMachine?>? factory = _nodes.Count == 2 ? _thirdFactory : null;
+            factory ??= static _ => new OtherGroupsTests.Idle();
+            _nodes.Add(await GraftNode.StartAsync(options, seams, factory, Cancellation));
         }
 
         await OtherGroupsTests.UntilAsync(_nodes[0].Group(), view =>

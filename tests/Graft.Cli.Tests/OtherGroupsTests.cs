@@ -1,3 +1,7 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
+using System.Net;
+using System.Net.Sockets;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -173,10 +177,61 @@ public sealed class OtherGroupsTests : IAsyncLifetime
         await AssertThirdIsAsync(null);
 
         await RunAsync(0, "member", "add", $"{Third.Address}", "--yes");
-        await UntilAsync(_nodes[0].Group(), view => view.Find(Third.Id) is { Phase: CatchUpPhase.CaughtUp });
+        foreach (GraftGroup group in _shards.Append(_nodes[0].Group()))
+        {
+            Assert.NotNull((await group.Roster.ListAsync(Limit, Cancellation)).Find(Third.Id));
+            await UntilAsync(group, view => view.Find(Third.Id) is { Member.IsVoter: true });
+        }
 
         Assert.False((await Third.Removed).ShallStop);
         Assert.False(Third.Failed.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Repeating_an_add_with_the_same_role_covers_the_remaining_groups()
+    {
+        await RemoveThirdAsync(_shards[3]);
+
+        await RunAsync(6, "member", "add", $"{Third.Address}", "--yes", "--learner");
+        TestTerminal added = await RunAsync(0, "member", "add", $"{Third.Address}", "--yes");
+        TestTerminal refused = await RunAsync(6, "member", "add", $"{Third.Address}", "--yes");
+
+        Assert.EndsWith(" in group g103\n", added.Out, StringComparison.Ordinal);
+        Assert.Contains("already a member", refused.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_node_that_is_added_back_joins_only_the_new_groups_that_it_can_host()
+    {
+        await RunAsync(0, "member", "remove", $"{Third.Id}", "--yes", "--keep-running");
+        GraftGroup unhosted = await _nodes[0].CreateGroupAsync(UnhostedByThird, Limit, Cancellation);
+        GraftGroup hosted = await _nodes[0].CreateGroupAsync(new GroupId(300), Limit, Cancellation);
+
+        TestTerminal added = await RunAsync(0, "member", "add", $"{Third.Address}", "--yes");
+
+        Assert.EndsWith($" in the default group and {Shards}\n", added.Out, StringComparison.Ordinal);
+        await UntilAsync(hosted, view => view.Find(Third.Id) is { Member.IsVoter: true });
+        Assert.Null((await unhosted.Roster.ListAsync(Limit, Cancellation)).Find(Third.Id));
+    }
+
+    [Fact]
+    public async Task An_add_that_is_canceled_during_the_handshake_reports_an_interruption()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var interrupt = new CancellationTokenSource();
+        string[] typed = ["member", "add", $"{listener.LocalEndpoint}", "-c", $"{Third.Address}", "--timeout", "5m"];
+        ParseResult parsed = GraftProgram.Read(typed, new TestTerminal().Terminal).Typed;
+
+        Task<int> add = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, interrupt.Token);
+        using Socket http = await listener.AcceptSocketAsync(Cancellation);
+        await http.ReceiveAsync(new byte[1024], Cancellation);
+        await http.SendAsync("This is not HTTP.\r\n"u8.ToArray(), Cancellation);
+        using Socket handshake = await listener.AcceptSocketAsync(Cancellation);
+        await interrupt.CancelAsync();
+
+        Assert.Equal(FailureCode.Interrupted, (await Assert.ThrowsAsync<FailureException>(() => add)).Failure.Code);
     }
 
     internal static async Task UntilAsync(GraftGroup group, Predicate<MembersView> isDone)
@@ -203,7 +258,9 @@ public sealed class OtherGroupsTests : IAsyncLifetime
 
     internal sealed class Idle : IStateMachine, IStateImage
     {
-        public ValueTask ApplyAsync(CommandBatch batch) => default;
+        internal Task Applied { get; init; } = Task.CompletedTask;
+
+        public ValueTask ApplyAsync(CommandBatch batch) => new(Applied);
 
         public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
             default;

@@ -41,7 +41,19 @@ internal static class MemberAdd
                 cancellation
             );
             NodeId node = await IdentifyAsync(run, connection, name, address, cancellation);
-            if (view.Find(node) is { } member)
+            OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
+            groups = await SelectGroupsAsync(run, groups, node, address, cancellation);
+            bool isLearner = run.Typed.GetValue(learner);
+
+            // Repeating the command finishes an incomplete change, but must not give the node a different role.
+            if (
+                view.Find(node) is { } member
+                && (
+                    groups is { Led: [], Leaderless: [] }
+                    || member.Member.IsWitness
+                    || isLearner != (member.Member.Role == MemberRole.Learner)
+                )
+            )
             {
                 throw Refused(
                     $"{NodeNames.Name(member)} is already a member",
@@ -49,7 +61,6 @@ internal static class MemberAdd
                 );
             }
 
-            bool isLearner = run.Typed.GetValue(learner);
             var request = new MembersRequest(
                 isLearner ? MembershipChange.None.AddLearner(node) : MembershipChange.None.Add(node)
             )
@@ -61,7 +72,7 @@ internal static class MemberAdd
             return await MemberChange.RunAsync(
                 run,
                 connection,
-                OtherGroups.None,
+                groups,
                 description,
                 request,
                 run.Typed.GetValue(dryRun),
@@ -100,14 +111,29 @@ internal static class MemberAdd
                 }
             );
         }
+        catch (FailureException exception) when (exception.Failure.Code == FailureCode.Error)
+        {
+            // An embedded node serves no HTTP, but identifies itself in the handshake.
+            if (
+                await OtherGroups.TryConnectAsync(run, address, run.Timeout, cancellation)
+                is not { Server: var welcome }
+            )
+            {
+                throw;
+            }
+
+            return welcome.Cluster != connection.Client.Cluster ? throw OtherCluster(address, $"{welcome.Cluster}")
+                : name.Length > 0
+                    ? throw Refused($"the node at {address} doesn't report its name", $"graft member add {address}")
+                : welcome.Node;
+        }
 
         using (status)
         {
             JsonElement store = status.RootElement.GetProperty("store");
             string cluster = store.GetProperty("cluster_id").GetString()!;
             string actualName = status.RootElement.GetProperty("node").GetProperty("name").GetString() ?? "";
-            return cluster != connection.Client.Cluster.ToString()
-                    ? throw Refused($"the node at {address} belongs to another cluster, {cluster}", "graft config path")
+            return cluster != connection.Client.Cluster.ToString() ? throw OtherCluster(address, cluster)
                 : name.Length > 0 && actualName != name
                     ? throw Refused(
                         $"the node at {address} is named '{actualName}', not '{name}'",
@@ -121,6 +147,80 @@ internal static class MemberAdd
                 );
         }
     }
+
+    // Selects the groups that the node hosts and may be missing from. Like a new node, it stays out of the groups that
+    // it has no state machine for, and automatically joins the groups that were created without it.
+    private static async Task<OtherGroups> SelectGroupsAsync(
+        Invocation run,
+        OtherGroups groups,
+        NodeId node,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
+    {
+        IEnumerable<GroupId> missing = groups
+            .Led.Where(row => row.View.Find(node) is null)
+            .Select(static row => row.Id)
+            .Concat(groups.Leaderless);
+        var hosted = new HashSet<GroupId>();
+        foreach (GroupId[] batch in missing.Chunk(OtherGroups.CallsMax))
+        {
+            CallConnection target = await OtherGroups.TryConnectAsync(run, address, run.Timeout, cancellation)
+                ?? throw GroupsUnknown(address, null);
+            bool[] isHosted = await Task.WhenAll(
+                batch.Select(group => IsHostedAsync(run, target, group, cancellation))
+            );
+            hosted.UnionWith(batch.Where((_, i) => isHosted[i]));
+        }
+
+        return groups with
+        {
+            Led = [.. groups.Led.Where(row => hosted.Contains(row.Id))],
+            Leaderless = [.. groups.Leaderless.Where(hosted.Contains)],
+        };
+    }
+
+    private static async Task<bool> IsHostedAsync(
+        Invocation run,
+        CallConnection node,
+        GroupId group,
+        CancellationToken cancellation
+    )
+    {
+        CallReply? reply = await OtherGroups.TryCallAsync(
+            node,
+            CallMethod.Describe,
+            group,
+            [],
+            run.Timeout,
+            cancellation
+        );
+        if (reply is { Status: ReplyStatus.Done })
+        {
+            return true;
+        }
+
+        FailureReply? failure =
+            reply is { } failed && FailureReply.TryRead(failed.Body.Span, out FailureReply parsed) ? parsed : null;
+        return failure is { Reason: RejectReason.NoSuchGroup } ? false : throw GroupsUnknown(node.Address, failure);
+    }
+
+    private static FailureException GroupsUnknown(NodeAddress address, FailureReply? failure) =>
+        new(
+            new Failure(
+                failure is null ? FailureCode.Unreachable : FailureCode.Error,
+                $"failed to determine which Raft groups the node at {address} hosts"
+            )
+            {
+                Facts = [failure?.Text.TrimEnd('.') ?? "the node did not respond"],
+                Outcome = Outcome.NotApplied,
+                IsRetryable = failure is null,
+                Hints = [$"graft ping -c {address}"],
+            }
+        );
+
+    private static FailureException OtherCluster(NodeAddress address, string cluster) =>
+        Refused($"the node at {address} belongs to another cluster, {cluster}", "graft config path");
 
     private static FailureException Refused(string message, string hint) =>
         new(new Failure(FailureCode.Refused, message) { Outcome = Outcome.NotApplied, Hints = [hint] });
