@@ -401,14 +401,25 @@ internal sealed class TreeMirror(SyncContext context)
 
     private void SetAside(TreePath path, in LocalStatus status)
     {
+        TreePath database = DatabaseCompanions.DatabaseOf(path);
         if (status.Kind == LocalKind.File)
         {
-            context.DeleteFormerDatabase?.Invoke(DatabaseCompanions.DatabaseOf(path));
+            context.DeleteFormerDatabase?.Invoke(database);
         }
 
         if (Local.Stat(path).Kind != LocalKind.Missing)
         {
             Local.SetAside(path, context.Manifest.IsInterrupted(status));
+            return;
+        }
+
+        // The database's other files were deleted too, and this pass may already have found them up to date.
+        foreach (TreePath file in DatabaseCompanions.FilesOf(database))
+        {
+            if (file != path && context.Tree.TryFind(file, out _))
+            {
+                Visit(file, isDeep: false);
+            }
         }
     }
 

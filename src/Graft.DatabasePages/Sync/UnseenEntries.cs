@@ -32,10 +32,16 @@ internal static class UnseenEntries
                 TreePath path = directory.Child(name);
                 TreePath database = DatabaseCompanions.DatabaseOf(path);
                 LocalStatus local = context.Local.Stat(path);
+                if (entry.Kind == TreeEntryKind.File && IsUnseenDatabase(path, local))
+                {
+                    unseen.UnionWith(DatabaseCompanions.FilesOf(path));
+                }
+
                 bool isKept = entry.Kind switch
                 {
                     TreeEntryKind.Directory => Visit(path),
                     TreeEntryKind.Database => true,
+                    _ when unseen.Contains(path) => true,
                     _ when database != path && context.Tree.TryFind(database, out _) => unseen.Contains(database),
                     _ => local.Kind == LocalKind.Missing
                         || (!seen.Contains(entry.Version) && context.Manifest.IsReplicated(path, local)),
@@ -55,5 +61,26 @@ internal static class UnseenEntries
 
             return hasUnseen;
         }
+
+        // An imported database is an ordinary file until the application opens it, even if that import failed. The
+        // manifest has no records of databases, so an outdated local one would look like a changed file.
+        bool IsUnseenDatabase(TreePath path, LocalStatus local) =>
+            (local.Kind == LocalKind.Missing || Array.Exists(DatabaseCompanions.FilesOf(path), IsUnseenVersion))
+            && HasSqliteHeader(context.Tree, path);
+
+        // An interrupted import may have sent a file without recording it, and must still send the file's sidecars.
+        bool IsUnseenVersion(TreePath path) =>
+            context.Tree.TryFind(path, out TreeEntry entry)
+            && !seen.Contains(entry.Version)
+            && context.Local.Stat(path) is var local
+            && (local.Size, local.Attributes.ModifiedNs) != (entry.Size, entry.Attributes.ModifiedNs);
+    }
+
+    private static bool HasSqliteHeader(ITreeReader tree, TreePath path)
+    {
+        ReadOnlySpan<byte> expected = "SQLite format 3\0"u8;
+        Span<byte> header = stackalloc byte[expected.Length];
+        using ITreeContent? content = tree.Open(path);
+        return content?.Read(0, header) == header.Length && header.SequenceEqual(expected);
     }
 }

@@ -90,7 +90,7 @@ internal sealed class ProgramDirectories : IDisposable
     }
 
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>
-    internal Action<string>? DeleteFormerDatabase { get; init; }
+    internal Action<string>? DeleteFormerDatabase { get; set; }
 
     /// <summary>Returns whether the local file of a database in the tree continues the replicated version.</summary>
     internal Func<string, bool> IsNewerDatabase { get; set; } = static _ => false;

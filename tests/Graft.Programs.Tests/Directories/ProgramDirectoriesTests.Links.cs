@@ -9,6 +9,8 @@ namespace Graft.Programs.Tests.Directories;
 // Files with several names or descriptors, and directories that were dropped.
 public sealed partial class ProgramDirectoriesTests
 {
+    private const string SqliteHeader = "SQLite format 3\0";
+
     [Theory]
     [InlineData("other")]
     [InlineData("../outside")]
@@ -93,6 +95,64 @@ public sealed partial class ProgramDirectoriesTests
         Assert.Equal(isNewer, ReadTree("app.db") == "while dropped");
     }
 
+    [Theory]
+    [InlineData(SqliteHeader + "outdated")]
+    [InlineData("")]
+    public async Task A_database_from_a_failed_import_is_not_replaced_by_another_machines_file(string local)
+    {
+        _second.Write("app.db", local);
+        _second.Write("app.db-journal", "outdated journal");
+        await FailImportOfDatabaseAsync();
+
+        await _second.StartAsync();
+
+        Assert.Equal(["app.db File", "app.db-wal File"], ListTree());
+        Assert.Equal((SqliteHeader + "new", "new commits"), (ReadTree("app.db"), ReadTree("app.db-wal")));
+        Assert.Equal((SqliteHeader + "new", "new commits"), (_second.Read("app.db"), _second.Read("app.db-wal")));
+        Assert.Equal(local, _second.ReadAside().GetValueOrDefault("app.db", ""));
+    }
+
+    [Fact]
+    public async Task A_database_from_a_failed_import_survives_a_former_database_that_differs_only_in_its_WAL()
+    {
+        await FailImportOfDatabaseAsync();
+        _second.Write("app.db", SqliteHeader + "new");
+        File.SetLastWriteTimeUtc(_second["app.db"], DateTime.UnixEpoch);
+        _second.Write("app.db-wal", "outdated commits");
+        _second.Directories.DeleteFormerDatabase = _ =>
+            Array.ForEach([_second["app.db-wal"], _second["app.db"]], File.Delete);
+
+        await _second.StartAsync();
+
+        Assert.Equal((SqliteHeader + "new", "new commits"), (ReadTree("app.db"), ReadTree("app.db-wal")));
+        Assert.Equal((SqliteHeader + "new", "new commits"), (_second.Read("app.db"), _second.Read("app.db-wal")));
+    }
+
+    [Fact]
+    public async Task The_machine_whose_import_failed_imports_its_later_changes_to_a_database()
+    {
+        await FailImportOfDatabaseAsync();
+        _first.Write("app.db", SqliteHeader + "checkpointed");
+        File.Delete(_first["app.db-wal"]);
+
+        await _first.StartAsync();
+
+        Assert.Equal(["app.db File"], ListTree());
+        Assert.Equal(SqliteHeader + "checkpointed", ReadTree("app.db"));
+    }
+
+    [Fact]
+    public async Task An_import_adds_the_journal_of_a_database_that_was_sent_but_is_missing_from_the_manifest()
+    {
+        await FailImportOfDatabaseAsync();
+        Array.ForEach(["app.db", "app.db-wal"], name => File.Move(_first[name], _second[name]));
+        _second.Write("app.db-journal", "not sent yet");
+
+        await _second.StartAsync();
+
+        Assert.Equal("not sent yet", ReadTree("app.db-journal"));
+    }
+
     [Fact]
     public async Task A_restored_directory_no_longer_counts_as_dropped()
     {
@@ -109,6 +169,22 @@ public sealed partial class ProgramDirectoriesTests
         );
 
         Assert.Equal((false, true), (wasComplete, TreeMirror.IsComplete(_log.Machine.Tree, TreePath.Of("data"))));
+    }
+
+    // Leaves the state of an import that failed after it had replaced a database with ordinary files.
+    private async Task FailImportOfDatabaseAsync()
+    {
+        await _first.StartAsync();
+        _first.Hint(FileHint.Promoted, "app.db");
+        await CommitPageAsync("data/app.db");
+        await _first.StopAsync();
+        PageRun run = await _log.BeginRunAsync();
+        await DroppedRoots.MarkAsync(run, _log.Machine.Tree, []);
+        _first.Write("app.db", SqliteHeader + "new");
+        _first.Write("app.db-wal", "new commits");
+        _first.Directories.IsNewerDatabase = static _ => true;
+        await _first.Directories.ImportAsync(run, [_first.Root], [], CancellationToken.None);
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
     }
 
     private static void Link(string from, string to)
