@@ -53,11 +53,16 @@ internal sealed partial class GuardedDatabases
             {
                 // Inside a replicated directory, such a file and its journal are replicated as ordinary files.
                 isSent = false;
-                problem ??=
-                    database.Guard?.HasHotJournal == true
-                        ? $"{database} has a hot journal. If the journal belongs to this file, open the database with "
-                            + "SQLite to roll it back. Otherwise delete the journal, or replace the file"
-                        : $"{database} is not a complete SQLite database";
+                problem ??= database.Guard switch
+                {
+                    { AwaitsFirstRollback: true } =>
+                        $"{database} has a hot journal. If the journal belongs to this file, open the database with "
+                            + "SQLite to roll it back. Otherwise delete the journal, or copy in the database that it "
+                            + "belongs to",
+                    { HasHotJournal: true } =>
+                        $"{database} has a hot journal. Open the database with SQLite to roll the journal back",
+                    _ => $"{database} is not a complete SQLite database",
+                };
             }
         }
 

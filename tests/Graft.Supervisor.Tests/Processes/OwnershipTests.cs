@@ -387,6 +387,11 @@ public sealed class OwnershipTests : IDisposable
         Assert.Equal(0, create.WaitForExitCode());
         using var journal = new TypedLine(node, _folder.Folder, "$GRAFT cp crashed.db-journal app.db-journal");
         Assert.NotEqual(0, journal.WaitForExitCode());
+        Assert.Contains(
+            "delete the journal, or copy in the database that it belongs to",
+            journal.ReadAll().Errors,
+            StringComparison.Ordinal
+        );
 
         using var main = new TypedLine(
             node,
@@ -417,7 +422,9 @@ public sealed class OwnershipTests : IDisposable
         copy.Type("kill the process that rolls back");
 
         Assert.NotEqual(0, copy.WaitForExitCode());
-        Assert.Contains("app.db has a hot journal", copy.ReadAll().Errors, StringComparison.Ordinal);
+        string errors = copy.ReadAll().Errors;
+        Assert.Contains("app.db has a hot journal. Open the database with SQLite", errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("delete the journal", errors, StringComparison.Ordinal);
     }
 
     [Fact]
