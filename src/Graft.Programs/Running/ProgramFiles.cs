@@ -85,7 +85,7 @@ internal sealed class ProgramFiles : IDisposable
     /// <summary>Counts the files with data that the cluster may lack, and describes them for the operator.</summary>
     internal (int Count, string Notes) DescribeUnreplicated()
     {
-        string[] aside = _aside.Find();
+        SetAsideFile[] aside = _aside.Find();
         lock (_gate)
         {
             string[] changed = [.. _changed.Where(static database => database.Exists).Select(DescribeChanged)];
@@ -258,7 +258,7 @@ internal sealed class ProgramFiles : IDisposable
             return false;
         }
 
-        _warn(SetAsideFiles.Describe(_aside.Save(Path.GetFileName(path), replica, replicated, cancellation)));
+        _warn(SetAsideFiles.Describe(_aside.Save(path, replica, replicated, cancellation)));
         return true;
     }
 

@@ -17,21 +17,30 @@ internal sealed class SetAsideFiles(string home)
     // The suffix of a copy of a replicated database that an import has replaced.
     private const string Replaced = ".replaced";
 
-    // A file that lists the paths of the files that were moved aside, one per line.
+    // A file that lists the paths of the files that were moved aside, one per line. The path of a saved copy is
+    // followed by a NUL character and the path of its database.
     private readonly string _list = Path.Join(home, "program-files-aside");
 
     /// <summary>The files that were moved aside and still exist.</summary>
-    internal string[] Find() =>
-        File.Exists(_list) ? [.. File.ReadLines(_list).Distinct(StringComparer.Ordinal).Where(File.Exists)] : [];
+    /// <remarks>The name of a deleted copy can be reused for another database, so a path's last line counts.</remarks>
+    internal SetAsideFile[] Find() =>
+        [
+            .. (File.Exists(_list) ? File.ReadLines(_list) : [])
+                .Select(static line => line.Split('\0'))
+                .GroupBy(static fields => fields[0], StringComparer.Ordinal)
+                .Where(static lines => File.Exists(lines.Key))
+                .Select(static lines => new SetAsideFile(lines.Key, lines.Last().ElementAtOrDefault(1))),
+        ];
 
     /// <summary>Returns a message that explains why a file was moved aside and how to restore from that file.</summary>
-    internal static string Describe(string aside)
+    internal static string Describe(SetAsideFile file)
     {
-        if (Path.GetExtension(aside).StartsWith(Replaced, StringComparison.Ordinal))
+        string aside = file.Path;
+        if (file.CopyOf is { } database)
         {
-            return "A database changed while its directory wasn't replicated, and replaces the cluster's version, "
+            return $"{database} changed while its directory wasn't replicated, and replaces the cluster's version, "
                 + $"which was saved as {aside}. To go back to that version, run this command on the machine that runs "
-                + $"the application: {RestoreCommand("DATABASE", aside)}. Delete the file when you no longer need it.";
+                + $"the application: {RestoreCommand(database, aside)}. Delete the file when you no longer need it.";
         }
 
         int suffix = Math.Max(
@@ -53,8 +62,7 @@ internal sealed class SetAsideFiles(string home)
     internal static bool IsHalfMoved(string path, string suffix) => File.Exists(NextName(path, suffix) + "-wal");
 
     /// <summary>Moves a database aside, including the WAL and journal.</summary>
-    /// <returns>The database's new path.</returns>
-    internal string Move(string path, string suffix)
+    internal SetAsideFile Move(string path, string suffix)
     {
         string aside = NextName(path, suffix);
         File.AppendAllLines(_list, [aside]);
@@ -75,25 +83,24 @@ internal sealed class SetAsideFiles(string home)
             File.Create(aside).Dispose();
         }
 
-        return aside;
+        return new SetAsideFile(aside, CopyOf: null);
     }
 
-    /// <summary>Saves a replicated database in the node's data directory, and returns the copy's path.</summary>
+    /// <summary>Saves the replicated version of the database at a path in the node's data directory.</summary>
     /// <remarks>An import may fail and be repeated, so an existing copy with the same digest is used again.</remarks>
-    internal string Save(string fileName, ITreeContent database, ulong digest, CancellationToken cancellation)
+    internal SetAsideFile Save(string path, ITreeContent database, ulong digest, CancellationToken cancellation)
     {
-        string path = Path.Join(home, fileName);
         if (Array.Find(Find(), IsCopy) is { } existing)
         {
             return existing;
         }
 
-        string aside = NextName(path, Replaced);
+        string aside = NextName(Path.Join(home, Path.GetFileName(path)), Replaced);
         string draft = Path.Join(home, "program-files-draft");
         try
         {
             Write(draft, database, cancellation);
-            File.AppendAllLines(_list, [aside]);
+            File.AppendAllLines(_list, [$"{aside}\0{path}"]);
             File.Move(draft, aside);
         }
         finally
@@ -101,11 +108,10 @@ internal sealed class SetAsideFiles(string home)
             File.Delete(draft);
         }
 
-        return aside;
+        return new SetAsideFile(aside, path);
 
-        bool IsCopy(string saved) =>
-            saved.StartsWith(path + Replaced, StringComparison.Ordinal)
-            && ContentDigest.Compute(saved, hashes: null, cancellation) == digest;
+        bool IsCopy(SetAsideFile saved) =>
+            saved.CopyOf == path && ContentDigest.Compute(saved.Path, hashes: null, cancellation) == digest;
     }
 
     private static void Write(string path, ITreeContent database, CancellationToken cancellation)
@@ -141,3 +147,8 @@ internal sealed class SetAsideFiles(string home)
         bool Collides(string sidecar) => File.Exists(path + sidecar) && File.Exists(aside + sidecar);
     }
 }
+
+/// <summary>A database file that was moved aside or saved.</summary>
+/// <param name="Path">The file's present path.</param>
+/// <param name="CopyOf">The path of the database whose replicated version was saved. Null for a moved file.</param>
+internal sealed record SetAsideFile(string Path, string? CopyOf);

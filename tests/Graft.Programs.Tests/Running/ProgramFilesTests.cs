@@ -397,6 +397,48 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.Equal(isNewer, files.DescribeUnreplicated().Notes.Contains(saved, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(false, "app.db.replaced-2")]
+    [InlineData(true, "app.db.replaced")]
+    public async Task The_alert_for_a_saved_copy_names_its_database(bool isFirstCopyDeleted, string secondCopy)
+    {
+        Prerequisite.RequireLinuxX64();
+        Assert.SkipWhen(
+            FileCalls.ReadCreationTime(System.Text.Encoding.UTF8.GetBytes(_folder.FullName)) is null,
+            "The file system doesn't record creation times."
+        );
+        var log = new DirectLog(_machine);
+        await log.WriteAsync(PageCommand.Switch, TestContext.Current.CancellationToken);
+        _length = log.Last;
+        await CommitAsync("data/b/app.db", await CommitAsync("data/a/app.db"));
+        ProgramFiles files = Open();
+        files.Locate = Locate;
+        Make(files);
+        files.EndRun();
+
+        Import("data/a/app.db");
+        if (isFirstCopyDeleted)
+        {
+            File.Delete(Locate("app.db.replaced"));
+        }
+
+        Import("data/b/app.db");
+
+        Assert.Contains(Command("data/a/app.db", "app.db.replaced"), _told[0], StringComparison.Ordinal);
+        Assert.Contains(Command("data/b/app.db", secondCopy), _told[1], StringComparison.Ordinal);
+        Assert.Equal(_told.Skip(isFirstCopyDeleted ? 1 : 0), Open().DescribeUnreplicated().Notes.Split('\n'));
+
+        string Locate(string name) => Path.Join(_folder.FullName, name);
+
+        string Command(string name, string copy) => SetAsideFiles.RestoreCommand(Locate(name), Locate(copy));
+
+        void Import(string name)
+        {
+            WriteBytes(Locate(name), Transaction.DrawFirstPage(_random, 1));
+            Assert.True(files.TryPrepareImport(name, _machine.Tree, TestContext.Current.CancellationToken));
+        }
+    }
+
     [Fact]
     public async Task A_file_is_rebuilt_only_if_it_differs_from_the_replicated_pages()
     {
@@ -468,10 +510,10 @@ public sealed class ProgramFilesTests : IAsyncLifetime
     }
 
     // Starts a run that commits a one-page database.
-    private async Task<byte[]> CommitAsync(string name = "shop.db")
+    private async Task<byte[]> CommitAsync(string name = "shop.db", byte[]? page = null)
     {
         ulong run = ++_length;
-        byte[] page = Transaction.DrawFirstPage(_random, 1);
+        page ??= Transaction.DrawFirstPage(_random, 1);
         var batch = new CommandBatch();
         batch.Add(PageCommand.BeginRun, At(run));
         batch.Add(Transaction.Encode(PageCommandKind.Commit, run, name, 1, 0, 1, [(1, page)]), At(++_length));
