@@ -23,6 +23,11 @@ return args switch
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),
     ["strangers", ..] => await StrangersCommand.RunAsync(args.AsMemory(1)),
     ["follower", ..] => await FollowerCommand.RunAsync(args.AsMemory(1)),
-    [FileWriter.Verb, string path, string synchronous, string port] => FileWriter.Run(path, synchronous, port),
+    [FileWriter.Verb, string path, string synchronous, string reconnects, string port] => FileWriter.Run(
+        path,
+        synchronous,
+        bool.Parse(reconnects),
+        port
+    ),
     _ => BenchCommand.Run(args),
 };

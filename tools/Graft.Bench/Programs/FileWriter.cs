@@ -16,23 +16,60 @@ internal static class FileWriter
     /// <summary>Executes each received <see cref="LoadOrder"/> until the connection closes.</summary>
     /// <param name="path">The database file.</param>
     /// <param name="synchronous">The value of SQLite's <c>synchronous</c> pragma.</param>
+    /// <param name="reconnects">Whether each transaction opens and closes its own SQLite connection.</param>
     /// <param name="port">The loopback port to connect to for commands.</param>
-    internal static int Run(string path, string synchronous, string port)
+    internal static int Run(string path, string synchronous, bool reconnects, string port)
     {
         const OpenFlags Flags = OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex;
-        using var database = SqliteConnection.Open(SqliteLibrary.Load(path: null), path, Flags, vfs: null);
-        database.Execute($"PRAGMA journal_mode=WAL; PRAGMA synchronous={synchronous}; PRAGMA busy_timeout=60000");
-        database.Execute("CREATE TABLE IF NOT EXISTS bench(id INTEGER PRIMARY KEY, value BLOB)");
-        using SqliteStatement insert = database.Prepare("INSERT INTO bench(value) VALUES (randomblob(?))");
+        const string InsertSql = "INSERT INTO bench(value) VALUES (randomblob(?))";
+        var library = SqliteLibrary.Load(path: null);
+        using (SqliteConnection setup = Open())
+        {
+            setup.Execute("PRAGMA journal_mode=WAL");
+            setup.Execute("CREATE TABLE IF NOT EXISTS bench(id INTEGER PRIMARY KEY, value BLOB)");
+        }
+
+        if (reconnects)
+        {
+            return Serve(port, ConnectAndInsert);
+        }
+
+        using SqliteConnection persistent = Open();
+        using SqliteStatement prepared = persistent.Prepare(InsertSql);
+        return Serve(port, bytes => Insert(prepared, bytes));
+
+        SqliteConnection Open()
+        {
+            var database = SqliteConnection.Open(library, path, Flags, vfs: null);
+            database.Execute($"PRAGMA busy_timeout=60000; PRAGMA synchronous={synchronous}");
+            return database;
+        }
+
+        void ConnectAndInsert(int bytes)
+        {
+            using SqliteConnection database = Open();
+            using SqliteStatement insert = database.Prepare(InsertSql);
+            Insert(insert, bytes);
+        }
+    }
+
+    private static void Insert(SqliteStatement insert, int bytes)
+    {
+        insert.BindInteger(1, bytes);
+        insert.Run();
+    }
+
+    private static int Serve(string port, Action<int> insert)
+    {
         using var link = new TcpClient { NoDelay = true };
         link.Connect(IPAddress.Loopback, int.Parse(port, CultureInfo.InvariantCulture));
         using var orders = new StreamReader(link.GetStream());
         using var answers = new StreamWriter(link.GetStream()) { AutoFlush = true };
         while (orders.ReadLine() is { } line && LoadOrder.Parse(line) is { } order)
         {
-            Insert(insert, order.Size, order.Before);
+            Measure(insert, order.Size, order.Before);
             answers.WriteLine(LoadOrder.Measuring);
-            List<long> times = Insert(insert, order.Size, order.Seconds);
+            List<long> times = Measure(insert, order.Size, order.Seconds);
             answers.WriteLine(LoadOrder.Measured);
             answers.WriteLine(LoadResult.Of(times, failed: 0, (double)times.Sum() / Stopwatch.Frequency));
         }
@@ -40,14 +77,13 @@ internal static class FileWriter
         return BenchCommand.Success;
     }
 
-    private static List<long> Insert(SqliteStatement insert, int bytes, double seconds)
+    private static List<long> Measure(Action<int> insert, int bytes, double seconds)
     {
         List<long> times = [];
         long began = Stopwatch.GetTimestamp();
         for (long last = began; Stopwatch.GetElapsedTime(began, last).TotalSeconds < seconds; last += times[^1])
         {
-            insert.BindInteger(1, bytes);
-            insert.Run();
+            insert(bytes);
             times.Add(Stopwatch.GetTimestamp() - last);
         }
 

@@ -23,9 +23,11 @@ internal sealed class ProgramCluster : IMeasuredCluster
 
     /// <param name="synchronous">The value of SQLite's <c>synchronous</c> pragma.</param>
     /// <param name="isReplicated">Whether the application runs under <c>graft run</c>.</param>
-    internal static ClusterSide Side(string synchronous, bool isReplicated) =>
-        new($"{(isReplicated ? "under graft run" : "standalone")}, {synchronous}", (root, stop) =>
-            StartAsync(synchronous, isReplicated, root, stop)
+    /// <param name="reconnects">Whether each transaction opens and closes its own SQLite connection.</param>
+    internal static ClusterSide Side(string synchronous, bool isReplicated, bool reconnects = false) =>
+        new(
+            $"{(isReplicated ? "under graft run" : "standalone")}, {synchronous}{(reconnects ? ", reconnecting" : "")}",
+            (root, stop) => StartAsync(synchronous, isReplicated, reconnects, root, stop)
         )
         {
             NeedsWarmUp = isReplicated,
@@ -54,6 +56,7 @@ internal sealed class ProgramCluster : IMeasuredCluster
     private static async Task<IMeasuredCluster> StartAsync(
         string synchronous,
         bool isReplicated,
+        bool reconnects,
         string root,
         CancellationToken cancellation
     )
@@ -69,7 +72,15 @@ internal sealed class ProgramCluster : IMeasuredCluster
             {
                 string home = Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName;
                 string file = Path.Join(home, "bench.db");
-                string[] writer = [PathOf("Graft.Bench.dll"), FileWriter.Verb, file, synchronous, port];
+                string[] writer =
+                [
+                    PathOf("Graft.Bench.dll"),
+                    FileWriter.Verb,
+                    file,
+                    synchronous,
+                    reconnects.ToString(),
+                    port,
+                ];
                 string[] node =
                 [
                     PathOf("Graft.Cli.dll"),

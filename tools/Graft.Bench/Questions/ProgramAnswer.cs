@@ -9,8 +9,8 @@ namespace Graft.Bench.Answers;
 /// </summary>
 internal static class ProgramAnswer
 {
-    // Eleven processes must JIT-compile their code, and a single writer gives them few calls to count.
-    private const double WarmSeconds = 20;
+    // Many processes must JIT-compile their code, and a single writer gives them few calls to count.
+    private const double WarmSeconds = 25;
 
     internal static async Task<Answer> MeasureAsync(ReportArguments arguments, CancellationToken stop)
     {
@@ -22,6 +22,8 @@ internal static class ProgramAnswer
             ProgramCluster.Side("FULL", isReplicated: false),
             ProgramCluster.Side("NORMAL", isReplicated: true),
             ProgramCluster.Side("NORMAL", isReplicated: false),
+            ProgramCluster.Side("FULL", isReplicated: true, reconnects: true),
+            ProgramCluster.Side("FULL", isReplicated: false, reconnects: true),
             ClusterSide.Own(3) with
             {
                 Name = "one client's writes",
@@ -34,14 +36,15 @@ internal static class ProgramAnswer
             $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {rounds} rounds of "
                 + $"{load.Seconds} s, interleaved with one client's writes to three plain Graft nodes "
                 + $"({Figure.Rate(rates[^1])} per second).",
-            ["`synchronous`", "commits/s", "without Graft", "ratio", "ratio to one client's writes"],
-            [Row("FULL", 0), Row("NORMAL", 2)],
+            ["`synchronous`", "connection", "commits/s", "without Graft", "ratio", "ratio to one client's writes"],
+            [Row("FULL", "stays open", 0), Row("NORMAL", "stays open", 2), Row("FULL", "one per commit", 4)],
             [Group("FULL", 0), Group("NORMAL", 2)]
         );
 
-        string[] Row(string synchronous, int at) =>
+        string[] Row(string synchronous, string connection, int at) =>
             [
                 $"`{synchronous}`",
+                connection,
                 Figure.Rate(rates[at]),
                 Figure.Rate(rates[at + 1]),
                 Share(rates[at] / rates[at + 1]),
