@@ -133,7 +133,8 @@ internal sealed class ProgramNode : IAsyncDisposable
                     return [];
                 }
 
-                _locator = AppLocator.Of(cluster, () => _pages?.Leader, () => IsUp);
+                _locator = AppLocator.Of(cluster, () => _pages?.Leader, () => _host is { Runner.IsReady: true });
+                _locator.FindBarrier = _options.Roots.Count > 0 ? () => _host?.Runner.Barrier : null;
                 return [_locator.RouteFor([.. _options.Doors.Select(static proxy => proxy.Rule)])];
             },
         };
@@ -289,6 +290,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
         DirectoryStatus? directories = _directories?.Describe();
+        string missed = IsUp ? host.Runner.Findings.DescribeMissedDatabase(HasReplicatedDatabase) : "";
         string[] notes =
         [
             _health.Note,
@@ -302,9 +304,26 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             ProgramUnreplicatedFiles = unreplicated + (directories?.SetAside ?? 0),
             ProgramPendingBytes = directories?.PendingBytes,
-            ProgramFileProblem = directories?.Problem ?? "",
+            ProgramFileProblem = directories?.Problem is { Length: > 0 } problem ? problem : missed,
             ProgramNotes = string.Join('\n', notes.Where(static note => note.Length > 0)),
         };
+    }
+
+    // The store of release 0.2.0 always has a database.
+    private bool HasReplicatedDatabase()
+    {
+        try
+        {
+            return _machine.Rules < 2
+                || _machine
+                    .Tree.ListDatabases()
+                    .Any(path => !path.IsRoot || !DatabasePlaceholder.IsAt(_machine.Tree, path.ToString()));
+        }
+        catch (Exception failure) when (ProgramHost.IsLocalFailure(failure))
+        {
+            // An unreadable replica must not prevent the rest of the health report.
+            return true;
+        }
     }
 
     // Only the page group's leader reports members that lack the pages, so that the warning isn't repeated for every

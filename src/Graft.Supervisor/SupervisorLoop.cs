@@ -188,6 +188,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _node.OnPartHandled();
                     _databases.Send();
                     break;
+                case NodeMessage.Ping:
+                    _node.SendPong();
+                    break;
                 case NodeMessage.Rules:
                     _databases.SetRules((int)message.Number);
                     break;

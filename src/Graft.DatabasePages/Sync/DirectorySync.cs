@@ -25,6 +25,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private volatile string? _problem;
     private volatile bool _hasBacklog;
     private volatile bool _isRoundDue;
+
+    // Whether the run has ended with all of its changes replicated. Its last responses may then still be delivered.
+    private volatile bool _isComplete;
     private long _lastBarrier;
     private long _lastRound;
     private long _lastStream;
@@ -112,7 +115,13 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     public ValueTask<string?> WaitAsync(CancellationToken cancellation)
     {
         Volatile.Write(ref _lastBarrier, _context.Time.GetTimestamp());
-        if (CheckRoots() is null && (Planted.BarrierSkipped || _tracker.IsSettled()))
+
+        // The proxy can call this while the run is ending, and a disposed tracker reads no events.
+        if (
+            CheckRoots() is null
+            && (Planted.BarrierSkipped || _tracker.IsSettled())
+            && Volatile.Read(ref _stopReason) is null
+        )
         {
             return default;
         }
@@ -122,7 +131,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             if (_stopReason is not null)
             {
-                return new ValueTask<string?>(_stopReason);
+                return new ValueTask<string?>(_isComplete ? null : _stopReason);
             }
 
             // A round that is under way may have taken its cut before this commit, so wait for the next one.
@@ -204,17 +213,16 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <returns>The reason why sending failed, or null.</returns>
     internal async Task<string?> EndAsync(bool mayFlush, CancellationToken cancellation)
     {
-        bool isComplete = false;
         try
         {
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
-            isComplete = mayFlush && failure is null;
+            _isComplete = mayFlush && failure is null;
             return failure;
         }
         finally
         {
             Dispose();
-            _context.Manifest.EndRun(_context.NowNs, isComplete);
+            _context.Manifest.EndRun(_context.NowNs, _isComplete);
         }
     }
 
@@ -327,7 +335,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 }
             });
 
-    /// <summary>Fails all present and future barriers that need a round.</summary>
+    /// <summary>Fails all present and future barriers, unless the run has ended and is fully replicated.</summary>
     /// <returns>False if replication had stopped already.</returns>
     internal bool Stop(string reason)
     {
@@ -335,7 +343,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             bool isFirst = _stopReason is null;
             _stopReason ??= reason;
-            _nextBarrier?.Complete(_stopReason);
+            _nextBarrier?.Complete(_isComplete ? null : _stopReason);
             _nextBarrier = null;
             return isFirst;
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Graft.Consensus;
+using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Server;
 
@@ -43,7 +44,7 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     /// <param name="leader">
     /// Returns the node that should run the application, as far as this node knows, or null if no leader is known.
     /// </param>
-    /// <param name="isUp">Returns whether the application is running on this machine.</param>
+    /// <param name="isUp">Returns whether the application is ready for connections on this machine.</param>
     /// <param name="find">Returns a node's address, or null if unknown.</param>
     /// <param name="dialer">Connects to other machines. Disposed with this instance.</param>
     /// <param name="time">The clock.</param>
@@ -62,12 +63,17 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
     public string LastError => Volatile.Read(ref _lastError);
 
+    public bool HasFiles => FindBarrier is not null;
+
+    /// <summary>Returns the barrier of this machine's latest run. Null without replicated directories.</summary>
+    internal Func<IFileBarrier?>? FindBarrier { get; set; }
+
     /// <summary>Creates a locator from a server's view of the cluster.</summary>
     /// <param name="cluster">The server's view of the cluster.</param>
     /// <param name="leader">
     /// Returns the node that should run the application, as far as this node knows, or null if no leader is known.
     /// </param>
-    /// <param name="isUp">Returns whether the application is running on this machine.</param>
+    /// <param name="isUp">Returns whether the application is ready for connections on this machine.</param>
     internal static AppLocator Of(ClusterView cluster, Func<NodeId?> leader, Func<bool> isUp) =>
         new(
             cluster.Node.Id,
@@ -92,15 +98,15 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         };
     }
 
-    public async ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation)
+    public async ValueTask<ProgramStream> ConnectAsync(AppTarget target, CancellationToken cancellation)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
         for (int attempt = 0; ; attempt++)
         {
             Task change = RefreshAsync(out NodeId? leader);
             ProgramStream? connected =
-                leader == _self ? await ConnectHereAsync(port, linked.Token)
-                : leader is { } other ? await ConnectThereAsync(other, port, linked.Token)
+                leader == _self ? await ConnectHereAsync(target, linked.Token)
+                : leader is { } other ? await ConnectThereAsync(other, target, linked.Token)
                 : Fail("The cluster has no leader.");
             if (connected is not null)
             {
@@ -114,7 +120,7 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
     /// <summary>Connects to the application on this machine, waiting if it is still starting.</summary>
     /// <returns>The connection, or null as soon as this node is not the one that should run the application.</returns>
-    internal async ValueTask<ProgramStream?> ConnectHereAsync(int port, CancellationToken cancellation)
+    internal async ValueTask<ProgramStream?> ConnectHereAsync(AppTarget target, CancellationToken cancellation)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ended);
         for (int attempt = 0; ; attempt++)
@@ -130,8 +136,9 @@ internal sealed class AppLocator : IAppLocator, IDisposable
                 SetLastError("The application is starting on this machine.");
                 await WaitAsync(change, Timeout.InfiniteTimeSpan, linked.Token);
             }
-            else if (await LoopbackPort.ConnectAsync(port, linked.Token) is { } connected)
+            else if (await LoopbackPort.ConnectAsync(target.Port, linked.Token) is { } connected)
             {
+                connected.Barrier = target.WaitsForFiles ? FindBarrier?.Invoke() : null;
                 return Track(connected, _self);
             }
             else
@@ -139,7 +146,8 @@ internal sealed class AppLocator : IAppLocator, IDisposable
                 SetLastError(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"The application is running on this machine but is not listening on port {port} of 127.0.0.1."
+                        $"The application is running on this machine but is not listening on port {target.Port} "
+                            + $"of 127.0.0.1."
                     )
                 );
                 await WaitAsync(change, PauseAfter(attempt), linked.Token);
@@ -167,7 +175,11 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
     private static TimeSpan PauseAfter(int attempt) => attempt > 4 ? LongestPause : FirstPause * (1 << attempt);
 
-    private async ValueTask<ProgramStream?> ConnectThereAsync(NodeId node, int port, CancellationToken cancellation)
+    private async ValueTask<ProgramStream?> ConnectThereAsync(
+        NodeId node,
+        AppTarget target,
+        CancellationToken cancellation
+    )
     {
         if (await _findNode(node) is not { } address)
         {
@@ -183,7 +195,7 @@ internal sealed class AppLocator : IAppLocator, IDisposable
 
         try
         {
-            return await _dialer.ConnectAsync(address, port, linked.Token) is { } connected
+            return await _dialer.ConnectAsync(address, target, linked.Token) is { } connected
                 ? Track(connected, node)
                 : Fail($"The node at {address} is not running the application.");
         }

@@ -74,7 +74,7 @@ internal sealed class AppProxy : IAsyncDisposable
     /// <exception cref="AppUnavailableException">The application could not be reached in time.</exception>
     internal static async ValueTask<ProgramStream> ConnectAsync(
         IAppLocator locator,
-        int port,
+        AppTarget target,
         TimeProvider time,
         CancellationToken cancellation
     )
@@ -83,7 +83,7 @@ internal sealed class AppProxy : IAsyncDisposable
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            return await locator.ConnectAsync(port, linked.Token);
+            return await locator.ConnectAsync(target, linked.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

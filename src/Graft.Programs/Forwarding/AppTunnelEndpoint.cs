@@ -55,7 +55,8 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
             );
         }
 
-        await using ProgramStream? program = await locator.ConnectHereAsync(port, exchange.Aborted);
+        var target = new AppTarget(port, exchange.Parameters.Find(MachineDialer.WaitForFiles) is "true");
+        await using ProgramStream? program = await locator.ConnectHereAsync(target, exchange.Aborted);
         if (program is null)
         {
             throw new RequestRefusedException(

@@ -18,6 +18,10 @@ internal sealed class HttpProxy : IAsyncDisposable
     private const string LostText =
         "The connection to the application was lost after the request was sent. The outcome is unknown.\n";
 
+    private const string UploadLostText =
+        "The connection to the application was lost after the request was sent, or the application's files could not "
+        + "be replicated. The outcome is unknown.\n";
+
     // The limit for request and response headers. Go's web server, which is commonly exposed to the internet without a
     // proxy, accepts at least this much.
     private const int HeadKilobytesMax = 128;
@@ -43,6 +47,9 @@ internal sealed class HttpProxy : IAsyncDisposable
     private readonly ProxyLog _log;
     private readonly TimeProvider _time;
     private readonly HttpMessageInvoker _program;
+
+    // Requests that may change files have their own connections, so that reads never wait for replication.
+    private readonly HttpMessageInvoker _uploads;
     private readonly TrustedProxies _proxies;
     private readonly ForwardedRequest _transformer;
     private readonly WebApplication _web;
@@ -52,11 +59,31 @@ internal sealed class HttpProxy : IAsyncDisposable
     {
         (_rule, _proxies, _locator, _log, _time) = (rule, proxies, locator, log, time);
         _transformer = new ForwardedRequest(proxies);
-        _program = new HttpMessageInvoker(
+        _program = CreatePool(new AppTarget(rule.ProgramPort));
+        _uploads = CreatePool(new AppTarget(rule.ProgramPort, WaitsForFiles: true));
+        _web = Build();
+        _forwarder = _web.Services.GetRequiredService<IHttpForwarder>();
+    }
+
+    internal int Port => new Uri(_web.Urls.First()).Port;
+
+    internal Task StartAsync(CancellationToken cancellation) => _web.StartAsync(cancellation);
+
+    public async ValueTask DisposeAsync()
+    {
+        using var timeout = new CancellationTokenSource(StopTimeout, _time);
+        await _web.StopAsync(timeout.Token);
+        await _web.DisposeAsync();
+        _program.Dispose();
+        _uploads.Dispose();
+    }
+
+    private HttpMessageInvoker CreatePool(AppTarget target) =>
+        new(
             new ProgramRequests(
                 new SocketsHttpHandler
                 {
-                    ConnectCallback = (_, cancellation) => ConnectAsync(cancellation),
+                    ConnectCallback = (_, cancellation) => ConnectAsync(target, cancellation),
                     ConnectTimeout = Timeout.InfiniteTimeSpan,
                     PooledConnectionIdleTimeout = IdleMax,
                     MaxResponseHeadersLength = HeadKilobytesMax,
@@ -72,21 +99,6 @@ internal sealed class HttpProxy : IAsyncDisposable
                 }
             )
         );
-        _web = Build();
-        _forwarder = _web.Services.GetRequiredService<IHttpForwarder>();
-    }
-
-    internal int Port => new Uri(_web.Urls.First()).Port;
-
-    internal Task StartAsync(CancellationToken cancellation) => _web.StartAsync(cancellation);
-
-    public async ValueTask DisposeAsync()
-    {
-        using var timeout = new CancellationTokenSource(StopTimeout, _time);
-        await _web.StopAsync(timeout.Token);
-        await _web.DisposeAsync();
-        _program.Dispose();
-    }
 
     private WebApplication Build()
     {
@@ -135,10 +147,11 @@ internal sealed class HttpProxy : IAsyncDisposable
             _log.UntrustedProxy(ForwardedRequest.Unmap(context.Connection.RemoteIpAddress)!);
         }
 
+        bool mayUpload = _locator.HasFiles && !ProgramRequests.IsSafeMethod(HttpMethod.Parse(context.Request.Method));
         ForwarderError error = await _forwarder.SendAsync(
             context,
             ForwardedRequest.Prefix,
-            _program,
+            mayUpload ? _uploads : _program,
             Config,
             _transformer,
             context.RequestAborted
@@ -166,7 +179,7 @@ internal sealed class HttpProxy : IAsyncDisposable
         else if (context.Response.StatusCode == StatusCodes.Status502BadGateway)
         {
             _log.Lost(failure?.GetBaseException().Message ?? "");
-            await RespondAsync(context, LostText);
+            await RespondAsync(context, mayUpload ? UploadLostText : LostText);
         }
     }
 
@@ -185,9 +198,9 @@ internal sealed class HttpProxy : IAsyncDisposable
     // HttpClient retries a GET when a reused connection closes, because the application may just have closed an idle
     // connection. If a new connection closes without a response, the cause is this request or an application exit, so
     // treat that as an error.
-    private async ValueTask<Stream> ConnectAsync(CancellationToken cancellation)
+    private async ValueTask<Stream> ConnectAsync(AppTarget target, CancellationToken cancellation)
     {
-        ProgramStream program = await AppProxy.ConnectAsync(_locator, _rule.ProgramPort, _time, cancellation);
+        ProgramStream program = await AppProxy.ConnectAsync(_locator, target, _time, cancellation);
         program.MustRespond = true;
         return new Http10CloseStream(program);
     }

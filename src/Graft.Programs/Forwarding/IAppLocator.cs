@@ -9,17 +9,20 @@ internal interface IAppLocator
     /// </summary>
     string LastError { get; }
 
+    /// <summary>Whether the application has replicated directories.</summary>
+    bool HasFiles { get; }
+
     /// <summary>
     /// Connects to a loopback port on the machine that runs the application. Retries until connected, and so waits for
     /// an application that is starting.
     /// </summary>
-    /// <param name="port">The port.</param>
+    /// <param name="target">The port, and the kind of connection.</param>
     /// <param name="cancellation">Cancels the attempt.</param>
     /// <returns>The connection, which fails once the application has to move to another machine.</returns>
     /// <exception cref="OperationCanceledException">
     /// The attempt was canceled. Nothing was sent to the application.
     /// </exception>
-    ValueTask<ProgramStream> ConnectAsync(int port, CancellationToken cancellation);
+    ValueTask<ProgramStream> ConnectAsync(AppTarget target, CancellationToken cancellation);
 
     /// <summary>
     /// Re-checks where the application should run, and closes connections that lead to any other machine, so that

@@ -17,6 +17,9 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     /// <summary>The URL path at which a node accepts tunnels.</summary>
     internal const string Path = "/api/v1/program/connection";
 
+    /// <summary>The query parameter for <see cref="AppTarget.WaitsForFiles"/>.</summary>
+    internal const string WaitForFiles = "wait_for_files";
+
     private const int ReasonCharactersMax = 500;
 
     private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(3);
@@ -42,9 +45,14 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     /// <exception cref="IOException">
     /// The node is unreachable or refused the request. The message gives the reason.
     /// </exception>
-    internal async ValueTask<ProgramStream?> ConnectAsync(NodeAddress node, int port, CancellationToken cancellation)
+    internal async ValueTask<ProgramStream?> ConnectAsync(
+        NodeAddress node,
+        AppTarget application,
+        CancellationToken cancellation
+    )
     {
-        string target = string.Create(CultureInfo.InvariantCulture, $"{Path}?port={port}");
+        string target = string.Create(CultureInfo.InvariantCulture, $"{Path}?port={application.Port}");
+        target += application.WaitsForFiles ? $"&{WaitForFiles}=true" : "";
         try
         {
             using HttpRequestMessage request = NewRequest(node, target);

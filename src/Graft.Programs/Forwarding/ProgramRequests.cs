@@ -25,7 +25,7 @@ internal sealed class ProgramRequests(HttpMessageHandler inner) : DelegatingHand
         return base.SendAsync(request, cancellationToken);
     }
 
-    // The safe methods of RFC 9110, section 9.2.1, except TRACE.
-    private static bool IsSafeMethod(HttpMethod method) =>
+    /// <summary>The safe methods of RFC 9110, section 9.2.1, except TRACE.</summary>
+    internal static bool IsSafeMethod(HttpMethod method) =>
         method == HttpMethod.Get || method == HttpMethod.Head || method == HttpMethod.Options;
 }

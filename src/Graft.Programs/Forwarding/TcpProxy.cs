@@ -125,7 +125,12 @@ internal sealed class TcpProxy : IAsyncDisposable
 
             // Keep-alive detects clients whose machine disappears without closing the connection.
             accepted.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            await using ProgramStream program = await AppProxy.ConnectAsync(_locator, _rule.ProgramPort, _time, _ended);
+            await using ProgramStream program = await AppProxy.ConnectAsync(
+                _locator,
+                new AppTarget(_rule.ProgramPort),
+                _time,
+                _ended
+            );
             if (_sendsProxyHeader)
             {
                 string header = BuildProxyHeader(

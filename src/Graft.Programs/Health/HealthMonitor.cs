@@ -22,8 +22,11 @@ internal sealed class HealthMonitor(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StartupInterval = TimeSpan.FromMilliseconds(250);
 
+    // Limited, because some applications pass their check only after a user has completed a setup page.
+    private static readonly TimeSpan WarmUpMax = TimeSpan.FromSeconds(15);
+
     private long _passedAt = time.GetTimestamp();
-    private bool _hasPassed;
+    private volatile bool _hasPassed;
     private int _failedProbes;
 
     /// <summary>Failed probes don't count without a quorum, because writes are blocked on every machine.</summary>
@@ -34,6 +37,13 @@ internal sealed class HealthMonitor(
     /// restart would kill the migration, so the grace period applies.
     /// </summary>
     internal Func<bool> HasCommands { get; init; } = static () => false;
+
+    /// <summary>
+    /// Whether clients should wait for the first successful check. An application such as Ghost opens its port early,
+    /// and responds with status 503 until it has started. Thread-safe.
+    /// </summary>
+    internal bool IsWarmingUp =>
+        grace is not null && time.GetElapsedTime(Volatile.Read(ref _passedAt)) < WarmUpMax && !_hasPassed;
 
     /// <summary>Returns why the application is unhealthy, or null if canceled or if probing is complete.</summary>
     /// <param name="started">Completes when the application's process starts.</param>

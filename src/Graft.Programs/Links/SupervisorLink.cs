@@ -62,6 +62,8 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     /// <summary>Lets the supervisor send another part of a large commit or audit.</summary>
     internal void AcknowledgePart() => Send(NodeMessage.PartHandled, 0, isYes: false);
 
+    internal void Ping() => Send(NodeMessage.Ping, 0, isYes: false);
+
     internal void ReportMajority(bool hasMajority) => Send(NodeMessage.Majority, 0, hasMajority);
 
     internal void ReportRules(int rules) => Send(NodeMessage.Rules, (ulong)rules, isYes: false);

@@ -32,6 +32,8 @@ internal sealed class ProgramRunner(
     private readonly GroupPageWriter _writer = new(pages);
     private volatile SupervisedProgram? _running;
     private volatile RunCommands? _commands;
+    private volatile HealthMonitor? _monitor;
+    private volatile IFileBarrier? _barrier;
     private ulong _previousRun;
 
     internal FileWarnings Findings { get; } = new(logger);
@@ -44,6 +46,12 @@ internal sealed class ProgramRunner(
 
     /// <summary>The application, or null if it isn't running on this machine.</summary>
     internal SupervisedProgram? Running => _running;
+
+    /// <summary>Whether the proxy may connect clients to the application on this machine.</summary>
+    internal bool IsReady => _running is not null && _monitor is { IsWarmingUp: false };
+
+    /// <summary>The barrier for the responses of the latest run, even if that run has ended.</summary>
+    internal IFileBarrier? Barrier => _barrier;
 
     /// <summary>Runs <c>graft exec</c> commands. Null unless the application or a maintenance run is active.</summary>
     internal RunCommands? Commands => _commands;
@@ -250,6 +258,8 @@ internal sealed class ProgramRunner(
             HasQuorum = () => program.HasQuorum,
             HasCommands = () => commands.IsBusy,
         };
+        _monitor = monitor;
+        _barrier = program.Responses;
         program.Over = () => SetRunning(null, null);
         SetRunning(program, commands);
         Task<string?> monitoring = MonitorAsync();

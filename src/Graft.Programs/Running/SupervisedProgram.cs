@@ -76,6 +76,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// <summary>Whether a file or directory was replaced from outside during the run.</summary>
     internal bool HasForeignFile { get; private set; }
 
+    /// <summary>The barrier for HTTP responses, or null without replicated directories.</summary>
+    internal ResponseBarrier? Responses { get; private set; }
+
     private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor is not connected.");
 
     /// <summary>Starts the supervisor, which starts the application after receiving the first lease.</summary>
@@ -184,6 +187,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
 
         _link?.Dispose();
+        Responses?.Close();
         _unreadHints?.Dispose();
 
         // A process outside the run may have received one of the pipes, so don't wait for their end indefinitely.
@@ -239,6 +243,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             }
 
             _link = new SupervisorLink(await accepted);
+            Responses = Databases.Barrier is { } files ? new ResponseBarrier(files, _link.Ping) : null;
         }
         catch (OperationCanceledException exception)
         {
@@ -296,6 +301,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     break;
                 case SupervisorMessage.Barrier:
                     _ = DecideBarrierAsync(message.Header.Number);
+                    break;
+                case SupervisorMessage.Pong:
+                    Responses?.OnPong();
                     break;
                 case SupervisorMessage.Ended:
                     exitCode = (int)message.Header.Number;

@@ -251,6 +251,9 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         return number;
     }
 
+    /// <summary>Replies to a ping, after all earlier hints.</summary>
+    internal void SendPong() => Post(new MessageHeader(0, (byte)SupervisorMessage.Pong, 0, 0, 0), []);
+
     internal void SendEnded(int exitCode) => PostText(SupervisorMessage.Ended, (ulong)exitCode, "");
 
     private void PostText(SupervisorMessage kind, ulong number, string text) =>

@@ -21,6 +21,7 @@ internal enum SupervisorMessage : byte
     Failed = 12,
     Started = 13,
     Barrier = 14,
+    Pong = 15,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>
@@ -35,6 +36,7 @@ internal enum NodeMessage : byte
     SignalExecuted = 7,
     Rules = 8,
     PartHandled = 9,
+    Ping = 10,
 }
 
 /// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>

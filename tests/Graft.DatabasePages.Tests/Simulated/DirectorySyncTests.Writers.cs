@@ -49,6 +49,18 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(file.Data, _log.Read(file.Path));
     }
 
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "The run has ended.")]
+    public async Task After_a_run_the_barrier_passes_only_if_its_last_changes_were_sent(bool mayFlush, string? expected)
+    {
+        WriteLarge(_files.Root, "a");
+
+        await _sync.EndAsync(mayFlush, CancellationToken.None);
+
+        Assert.Equal(expected, await _sync.WaitAsync(CancellationToken.None));
+    }
+
     [Fact]
     public async Task A_commit_waits_for_a_descriptor_that_was_opened_before_a_move_into_a_new_directory()
     {

@@ -3,7 +3,7 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>Three machines that replicate a directory with uploads and a database that Graft discovers.</summary>
-public sealed class DirectoryTests
+public sealed class DirectoryTests : IAsyncDisposable
 {
     // Saves files as web applications do, and records their hashes. The last commit depends on all of them.
     private const string Upload = """
@@ -41,70 +41,120 @@ public sealed class DirectoryTests
         print(sum(digest(path) == hash for path, hash in rows), open('site/key').read(), os.path.exists('site/app.log'))
         """;
 
+    // Like Ghost, confirms an upload without a commit. The confirmation is the name of the machine.
+    private const string Gallery = """
+        import http.server, os, sys
+        class Gallery(http.server.BaseHTTPRequestHandler):
+            def reply(self, text):
+                self.send_response(200); self.end_headers(); self.wfile.write(text.encode())
+            def do_GET(self): self.reply(str(sum(each.stat().st_size for each in os.scandir('site'))))
+            def do_POST(self):
+                with open('site/image', 'wb') as file: file.write(os.urandom(8000000))
+                self.reply(os.path.basename(os.getcwd()))
+        http.server.HTTPServer(('127.0.0.1', int(sys.argv[1])), Gallery).serve_forever()
+        """;
+
+    private readonly string _root = Directory.CreateTempSubdirectory("graft-directories-").FullName;
+    private readonly string[] _nodes = FindAddresses();
+    private readonly List<ProgramMachine> _machines = [];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ProgramMachine machine in _machines)
+        {
+            await machine.DisposeAsync();
+        }
+
+        Directory.Delete(_root, recursive: true);
+    }
+
     [Fact]
     [Trait("Tier", "All")]
     public async Task Confirmed_uploads_survive_the_loss_of_the_machine()
     {
-        Prerequisite.RequireLinuxX64();
-        Prerequisite.RequireProgram("python3");
         (int files, int megabytes) = TestTier.Size((200, 4), (200, 4), (100_000, 2048));
         using CancellationTokenSource bound = HangLimit.Start();
-        string root = Directory.CreateTempSubdirectory("graft-directories-").FullName;
-        string[] nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
-        string[] options = ["-c", string.Join(',', nodes), "--data", "data", "--files", "site", "--exclude", "*.log"];
-        List<ProgramMachine> machines =
-        [
-            .. nodes.Select(
-                (node, at) =>
-                    new ProgramMachine(
-                        Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName,
-                        ["run", node, .. options, "--", "sleep", "6000"]
-                    )
-            ),
-        ];
-        string site = Directory.CreateDirectory(Path.Join(machines[1].Directory, "site")).FullName;
+        CreateMachines(static _ => ["--exclude", "*.log", "--", "sleep", "6000"]);
+        string site = Directory.CreateDirectory(Path.Join(_machines[1].Directory, "site")).FullName;
         await File.WriteAllTextAsync(Path.Join(site, "key"), "adopted", bound.Token);
 
-        try
-        {
-            machines.ForEach(static machine => machine.Start());
-            (ProgramMachine leader, _) = await RunPythonAsync(
-                machines,
-                [Upload, $"{files}", $"{megabytes}"],
-                bound.Token
-            );
-            await leader.DisposeAsync();
-            machines.Remove(leader);
-            (_, string found) = await RunPythonAsync(machines, [Check], bound.Token);
+        _machines.ForEach(static machine => machine.Start());
+        (ProgramMachine leader, _) = await RunPythonAsync([Upload, $"{files}", $"{megabytes}"], bound.Token);
+        await leader.DisposeAsync();
+        _machines.Remove(leader);
+        (_, string found) = await RunPythonAsync([Check], bound.Token);
 
-            Assert.Equal($"{files + 2} adopted False", found.Trim());
-        }
-        finally
+        Assert.Equal($"{files + 2} adopted False", found.Trim());
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_upload_that_only_a_response_confirms_survives_the_loss_of_the_machine()
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        string[] proxies = FindAddresses();
+        string port = $"{PageSession.FindPort().Port}";
+        CreateMachines(at => ["--listen", $"{proxies[at]}={port}", "--", "python3", "-c", Gallery, port]);
+        _machines.ForEach(static machine => machine.Start());
+
+        string name = await RequestAsync(HttpMethod.Post, proxies[0], bound.Token);
+        int leader = _machines.FindIndex(machine => Path.GetFileName(machine.Directory) == name);
+        await _machines[leader].DisposeAsync();
+        _machines.RemoveAt(leader);
+        string bytes = await RequestAsync(HttpMethod.Get, proxies[(leader + 1) % proxies.Length], bound.Token);
+
+        Assert.Equal("8000000", bytes);
+    }
+
+    private static string[] FindAddresses() =>
+        [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+
+    // Repeats the request until the proxy and the application are up.
+    private static async Task<string> RequestAsync(HttpMethod method, string proxy, CancellationToken cancellation)
+    {
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        client.Timeout = Timeout.InfiniteTimeSpan;
+        while (true)
         {
-            foreach (ProgramMachine machine in machines)
+            try
             {
-                await machine.DisposeAsync();
+                using var request = new HttpRequestMessage(method, $"http://{proxy}/");
+                using HttpResponseMessage response = await client.SendAsync(request, cancellation);
+                return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation);
             }
+            catch (HttpRequestException)
+            {
+                await Task.Delay(GraftCommand.PollInterval, cancellation);
+            }
+        }
+    }
 
-            Directory.Delete(root, recursive: true);
+    private void CreateMachines(Func<int, string[]> arguments)
+    {
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("python3");
+        string[] options = ["-c", string.Join(',', _nodes), "--data", "data", "--files", "site"];
+        foreach ((int at, string node) in _nodes.Index())
+        {
+            string directory = Directory.CreateDirectory(Path.Join(_root, $"machine{at}")).FullName;
+            _machines.Add(new ProgramMachine(directory, ["run", node, .. options, .. arguments(at)]));
         }
     }
 
     // With -q, graft exec does nothing on a machine that doesn't run the application.
-    private static async Task<(ProgramMachine Machine, string Output)> RunPythonAsync(
-        List<ProgramMachine> machines,
+    private async Task<(ProgramMachine Machine, string Output)> RunPythonAsync(
         string[] arguments,
         CancellationToken cancellation
     )
     {
-        for (int at = 0; ; at = (at + 1) % machines.Count)
+        for (int at = 0; ; at = (at + 1) % _machines.Count)
         {
             string[] command = ["exec", "-q", "--data", "data", "--", "python3", "-c", .. arguments];
-            GraftCommand ended = await GraftCommand.RunAsync("", command, cancellation, machines[at].Directory);
-            Assert.False(ended.Error.Contains("Traceback", StringComparison.Ordinal), ended.Error + machines[at].Said);
+            GraftCommand ended = await GraftCommand.RunAsync("", command, cancellation, _machines[at].Directory);
+            Assert.False(ended.Error.Contains("Traceback", StringComparison.Ordinal), ended.Error + _machines[at].Said);
             if (ended.Out.Length > 0)
             {
-                return (machines[at], ended.Out);
+                return (_machines[at], ended.Out);
             }
 
             await Task.Delay(GraftCommand.PollInterval, cancellation);

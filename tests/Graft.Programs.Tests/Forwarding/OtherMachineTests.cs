@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Graft.Consensus;
+using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Network.Tests.Sockets;
 using Graft.Server;
@@ -92,7 +93,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
         GraftServer server = await StartServerAsync(port);
         TestPlace caller = NewCaller(server, Credential.OfSecret(_secret));
 
-        await using ProgramStream stream = await caller.Place.ConnectAsync(port, Cancellation);
+        await using ProgramStream stream = await caller.Place.ConnectAsync(new AppTarget(port), Cancellation);
         await stream.WriteAsync("question"u8.ToArray(), Cancellation);
         await stream.EndAsync();
         using (TcpClient served = await program.AcceptTcpClientAsync(Cancellation))
@@ -113,7 +114,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
         GraftServer server = await StartServerAsync(port);
         TestPlace caller = NewCaller(server, Credential.OfSecret(_secret));
 
-        ProgramStream stream = await caller.Place.ConnectAsync(port, Cancellation);
+        ProgramStream stream = await caller.Place.ConnectAsync(new AppTarget(port), Cancellation);
         using TcpClient served = await program.AcceptTcpClientAsync(Cancellation);
         await stream.DisposeAsync();
 
@@ -181,7 +182,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
         _leader = new NodeId(99);
         using var dialer = new MachineDialer(new SocketNetwork(), () => Credential.OfSecret(_secret));
 
-        Assert.Null(await dialer.ConnectAsync(server.Address, program.Port, Cancellation));
+        Assert.Null(await dialer.ConnectAsync(server.Address, new AppTarget(program.Port), Cancellation));
     }
 
     [Fact]
@@ -209,6 +210,53 @@ public sealed class OtherMachineTests : IAsyncLifetime
         using HttpResponseMessage lost = await first;
         Assert.Equal(HttpStatusCode.BadGateway, lost.StatusCode);
         Assert.Equal("here", await _caller.GetStringAsync(new Uri(door), Cancellation));
+    }
+
+    [Theory]
+    [InlineData(true, null, HttpStatusCode.OK)]
+    [InlineData(false, null, HttpStatusCode.OK)]
+    [InlineData(true, "The disk is full.", HttpStatusCode.BadGateway)]
+    [InlineData(false, "The disk is full.", HttpStatusCode.BadGateway)]
+    public async Task An_upload_is_confirmed_only_once_its_file_is_replicated_and_reads_do_not_wait(
+        bool isLocal,
+        string? failure,
+        HttpStatusCode expected
+    )
+    {
+        int uploads = 0;
+        WebProgram program = await StartProgramAsync(context =>
+        {
+            Interlocked.Add(ref uploads, HttpMethods.IsPost(context.Request.Method) ? 1 : 0);
+            return context.Response.WriteAsync("done", context.RequestAborted);
+        });
+        GraftServer server = await StartServerAsync(program.Port);
+        var proxy = new Uri(await OpenAsync(server, program.Port, Credential.OfSecret(_secret)));
+        var barrier = new ManualBarrier();
+        _place!.FindBarrier = () => barrier;
+        _callers[0].Place.FindBarrier = () => isLocal ? barrier : null;
+        _callers[0].Elect(isLocal ? TestPlace.Here : TestPlace.There);
+
+        Task<HttpResponseMessage> upload = _caller.PostAsync(proxy, content: null, Cancellation);
+        await Task.WhenAny(upload, barrier.Reached.Task);
+        int uploadsAtBarrier = Volatile.Read(ref uploads);
+        string read = await _caller.GetStringAsync(proxy, Cancellation);
+        bool wasConfirmedEarly = upload.IsCompleted;
+        barrier.Outcome.SetResult(failure);
+        using HttpResponseMessage response = await upload;
+
+        Assert.False(wasConfirmedEarly);
+        Assert.Equal(("done", expected, 1, 1), (read, response.StatusCode, uploadsAtBarrier, uploads));
+    }
+
+    [Fact]
+    public async Task The_end_of_a_response_also_requires_replicated_files()
+    {
+        var barrier = new ManualBarrier();
+        await using var stream = new ProgramStream(Stream.Null, static () => default) { Barrier = barrier };
+
+        barrier.Outcome.SetResult("The disk is full.");
+
+        await Assert.ThrowsAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancellation));
     }
 
     private async Task<WebProgram> StartProgramAsync(RequestDelegate serve)
@@ -289,8 +337,21 @@ public sealed class OtherMachineTests : IAsyncLifetime
         using var dialer = new MachineDialer(new SocketNetwork(), () => credential);
         return (
             await Assert.ThrowsAsync<IOException>(async () =>
-                await dialer.ConnectAsync(server.Address, port, Cancellation)
+                await dialer.ConnectAsync(server.Address, new AppTarget(port), Cancellation)
             )
         ).Message;
+    }
+
+    private sealed class ManualBarrier : IFileBarrier
+    {
+        internal TaskCompletionSource Reached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        internal TaskCompletionSource<string?> Outcome { get; } = new();
+
+        public async ValueTask<string?> WaitAsync(CancellationToken cancellation)
+        {
+            Reached.TrySetResult();
+            return await Outcome.Task.WaitAsync(cancellation);
+        }
     }
 }

@@ -94,6 +94,26 @@ public sealed class ProgramHealthTests
         Assert.Equal($"The application is running, but {Problem}.", _health.Note);
     }
 
+    [Theory]
+    [InlineData(300, Problem, 14, true)]
+    [InlineData(300, Problem, 15, false)]
+    [InlineData(300, null, 0, false)]
+    [InlineData(null, Problem, 0, false)]
+    public void Clients_wait_a_limited_time_for_the_first_successful_check(
+        int? grace,
+        string? problem,
+        int seconds,
+        bool waits
+    )
+    {
+        HealthMonitor monitor = Monitor(grace);
+
+        monitor.Judge(problem);
+        _clock.Advance(seconds);
+
+        Assert.Equal(waits, monitor.IsWarmingUp);
+    }
+
     [Fact]
     public void Without_a_health_check_a_slow_start_is_never_a_failure() =>
         Assert.Null(SecondsUntilUnhealthy(Monitor(grace: null)));
