@@ -50,7 +50,7 @@ internal static class NodeNames
                     [
                         "specify the member by node ID",
                         .. named.Select(member =>
-                            $"{member.Node} at {member.Address}, last contact: {Seen(member, view.Leader)}"
+                            $"{member.Node} at {member.Address}, last contact: {LastContact(member, view.Leader)}"
                         ),
                     ],
                     Outcome = Outcome.NotApplied,
@@ -117,4 +117,10 @@ internal static class NodeNames
         member.Node == leader ? "now"
         : member.Phase == CatchUpPhase.Unheard ? "not yet"
         : Durations.Format(member.SilentFor);
+
+    /// <summary>Formats <see cref="Seen"/> for a message instead of a table cell.</summary>
+    internal static string LastContact(MemberView member, NodeId leader) =>
+        member.Node != leader && member.Phase == CatchUpPhase.Unheard
+            ? "none since the last election"
+            : Seen(member, leader);
 }

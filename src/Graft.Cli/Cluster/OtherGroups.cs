@@ -246,7 +246,16 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
             long began = run.Terminal.Time.GetTimestamp();
             foreach (GroupId[] batch in groups.Chunk(CallsMax))
             {
-                Row?[] rows = await Task.WhenAll(batch.Select(group => TryListAsync(node, group)));
+                Row?[] rows = await Task.WhenAll(
+                    batch.Select(group =>
+                        PendingQuorum.WaitAsync(
+                            run,
+                            () => TryListAsync(node, group),
+                            static row => row is not null && PendingQuorum.IsPending(row.View),
+                            cancellation
+                        )
+                    )
+                );
                 foreach (Row row in rows.OfType<Row>())
                 {
                     led.Add(row.Id, row);

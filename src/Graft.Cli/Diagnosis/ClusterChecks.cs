@@ -36,9 +36,15 @@ internal static class ClusterChecks
         MembersView view;
         try
         {
-            view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
+            view = await PendingQuorum.WaitAsync(
+                run,
+                () =>
+                    connection.CallAsync(
+                        CallKind.Read,
+                        (client, cancel) => client.Roster.ListAsync(default, cancel),
+                        cancellation
+                    ),
+                PendingQuorum.IsPending,
                 cancellation
             );
         }
@@ -125,7 +131,7 @@ internal static class ClusterChecks
                 (string advice, string command) = LostMember.Advice(view, member, commandSuffix);
                 checks.Add(
                     CheckLevel.Fail,
-                    $"{name} is not responding; last contact: {NodeNames.Seen(member, view.Leader)}",
+                    $"{name} is not responding; last contact: {NodeNames.LastContact(member, view.Leader)}",
                     advice,
                     command
                 );

@@ -149,9 +149,21 @@ internal static class StatusVerb
             : StatusText.ForPeople(cluster, view, vitals, run.Shape, run.Seeds.CommandSuffix);
     }
 
+    private static Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    ) =>
+        PendingQuorum.WaitAsync(
+            run,
+            () => PollOnceAsync(run, connection, cancellation),
+            static found => found.View is { } view && PendingQuorum.IsPending(view),
+            cancellation
+        );
+
     // Prefers the leader's view. Without a quorum, no leader can be elected, so the members' own views must be shown
     // within a second. With an explicit timeout, waits for a leader instead.
-    private static async Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollAsync(
+    private static async Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollOnceAsync(
         Invocation run,
         Connection connection,
         CancellationToken cancellation
