@@ -48,6 +48,14 @@ internal sealed class SetAsideFiles(string home)
             aside.LastIndexOf(NotReplicated, StringComparison.Ordinal)
         );
         string path = suffix < 0 ? aside : aside[..suffix];
+        if (aside.AsSpan(path.Length).StartsWith(BeforeGraft, StringComparison.Ordinal))
+        {
+            return $"{aside} is the database that this machine had before it first used the cluster's database. "
+                + "It is usually an empty installation or an old copy, which you can delete to clear this warning. "
+                + "Adopting it replaces all of the cluster's current data in that database. If you want that, run "
+                + $"this command on the machine that runs the application: {RestoreCommand(path, aside)}";
+        }
+
         return $"{path} may have contained data that the cluster doesn't have, so it was moved to {aside}. "
             + "The application uses the cluster's database. "
             + "To replace that database with the moved file, run this command on the machine that runs the "

@@ -67,6 +67,26 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.Contains("shop.db.before-graft", Assert.Single(_told), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/srv/shop.db", ".before-graft", true)]
+    [InlineData("/srv/shop.db", ".before-graft-2", true)]
+    [InlineData("/srv.before-graft/shop.db", ".not-replicated", false)]
+    public void Only_a_file_from_before_the_cluster_is_described_as_usually_safe_to_delete(
+        string path,
+        string suffix,
+        bool expected
+    )
+    {
+        string message = SetAsideFiles.Describe(new SetAsideFile(path + suffix, CopyOf: null));
+
+        Assert.Equal(expected, message.Contains("which you can delete", StringComparison.Ordinal));
+        Assert.Equal(
+            expected,
+            message.Contains("replaces all of the cluster's current data", StringComparison.Ordinal)
+        );
+        Assert.Contains(SetAsideFiles.RestoreCommand(path, path + suffix), message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Files_built_from_the_log_are_rebuilt_without_keeping_a_copy()
     {
