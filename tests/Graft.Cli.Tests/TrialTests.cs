@@ -62,6 +62,23 @@ public sealed class TrialTests : IDisposable
     }
 
     [Theory]
+    [InlineData("--files", "instances/default", "instances")]
+    [InlineData("--database", "data/instances/a.db", "data/instances")]
+    public void The_error_names_the_link_that_leads_outside(string option, string path, string link)
+    {
+        Prerequisite.RequireLinuxX64();
+        string target = Directory.CreateDirectory(Path.Join(_root, "real")).FullName;
+        Directory.CreateSymbolicLink(Path.Join(Site, link), target);
+
+        Failure failure = Assert.Throws<FailureException>(() => Read(option, path)).Failure;
+
+        Assert.Contains(
+            $"'{link}' is a symbolic link that leads outside the current directory, to {target}",
+            failure.Facts
+        );
+    }
+
+    [Theory]
     [InlineData("data/uploads/a.jpg", true)]
     [InlineData("data/cache/page", false)]
     [InlineData("data.txt", false)]

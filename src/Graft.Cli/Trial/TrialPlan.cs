@@ -159,11 +159,8 @@ internal sealed class TrialPlan
     private string Resolve(string option, string path)
     {
         string real = PhysicalPath.Resolve(Path.Join(Source, path));
-        if (
-            !Path.IsPathRooted(path)
-            && !path.Split('/').Contains("..", StringComparer.Ordinal)
-            && TrialCopy.Inside(Source, real) is not null
-        )
+        bool looksInside = !Path.IsPathRooted(path) && !path.Split('/').Contains("..", StringComparer.Ordinal);
+        if (looksInside && TrialCopy.Inside(Source, real) is not null)
         {
             return real;
         }
@@ -174,9 +171,33 @@ internal sealed class TrialPlan
                 $"{option}: {Flag} requires a relative path inside the current directory, found '{path}'"
             )
             {
-                Facts = ["each node gets its own copy of the current directory, and the original must not change"],
+                Facts =
+                [
+                    .. looksInside ? DescribeOutsideLink(path) : [],
+                    "each node gets its own copy of the current directory, and the original must not change",
+                ],
             }
         );
+    }
+
+    private string[] DescribeOutsideLink(string path)
+    {
+        string prefix = "";
+        foreach (string component in path.Split('/'))
+        {
+            prefix = Path.Join(prefix, component);
+            string real = PhysicalPath.Resolve(Path.Join(Source, prefix));
+            if (TrialCopy.Inside(Source, real) is null)
+            {
+                return
+                [
+                    $"'{prefix}' is a symbolic link that leads outside the current directory, to {real}",
+                    "run the trial in a copy of this directory, with the link replaced by a copy of its target",
+                ];
+            }
+        }
+
+        return [];
     }
 
     // The first node gets the requested port, and the others get the next free ones that the application doesn't use.
