@@ -57,6 +57,16 @@ public sealed class CommandsPageTests
         Assert.Equal(page, File.ReadAllText(path), ignoreLineEndingDifferences: true);
     }
 
+    [Fact]
+    public void The_election_timeout_option_gives_the_default_of_graft_run()
+    {
+        Command run = Root.Subcommands.Single(static verb => verb.Name == "run");
+
+        Option option = run.Options.Single(static each => each.Name == "--election-timeout");
+
+        Assert.Contains("default 3s for graft run", option.Description, StringComparison.Ordinal);
+    }
+
     private static IEnumerable<GraftVerb> Verbs(string group) =>
         Root.Subcommands.OfType<GraftVerb>().Where(verb => verb.Group == group);
 

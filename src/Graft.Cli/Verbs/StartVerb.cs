@@ -57,7 +57,7 @@ internal static class StartVerb
     {
         Description =
             "How long a node waits without hearing from the leader before starting an election. "
-            + "Use the same value on every node (default 500ms)",
+            + "Use the same value on every node (default 3s for graft run, otherwise 500ms)",
         HelpName = "time",
     };
     private static readonly Option<string?> Level = Globals.Choice(
