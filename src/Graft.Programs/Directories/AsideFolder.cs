@@ -115,9 +115,8 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
                 + "No confirmed commit depends on them. Delete that directory when you no longer need it."
             : "Files in a replicated directory were changed outside of Graft, so the cluster doesn't have them. They "
                 + $"were moved to {folder}, and the application uses the cluster's files. "
-                + "To adopt a file, copy it into "
-                + "the replicated directory on the machine that runs the application. Delete that directory when you "
-                + "no longer need it.";
+                + "To adopt a file, copy it into the replicated directory on the machine that runs the application. "
+                + $"Delete {folder} when you no longer need it.";
 
     private static string DescribeDirectory(string root, string aside) =>
         $"The replicated directory {root} was replaced from outside, so the replacement was moved to {aside}. The "
