@@ -372,9 +372,16 @@ public sealed class OwnershipTests : IDisposable
 
         Assert.NotEqual(0, copy.WaitForExitCode());
         Assert.Contains(reason, copy.ReadAll().Errors, StringComparison.Ordinal);
+
+        // Without its journal, a complete file is sent at the next poll. Separate commands keep that commit out of the
+        // count below.
+        bool hasJournal = File.Exists(Path.Join(_folder.Folder, "app.db-journal"));
+        using var remove = new TypedLine(node, _folder.Folder, "$GRAFT rm -f app.db-journal");
+        Assert.Equal(hasJournal, remove.WaitForExitCode() == 0);
         int before = node.Commits;
-        using var repair = new TypedLine(node, _folder.Folder, "$GRAFT sh -c 'rm -f app.db-*; cp template.db app.db'");
+        using var repair = new TypedLine(node, _folder.Folder, "$GRAFT cp template.db app.db");
         Assert.Equal((0, before + 1), (repair.WaitForExitCode(), node.Commits));
+        Assert.Equal("[('template',)]", _folder.QueryCopy("select name from sqlite_master"));
     }
 
     [Fact]
