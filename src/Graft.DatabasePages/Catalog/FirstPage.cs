@@ -13,7 +13,7 @@ internal static class FirstPage
     private const int PageSizeAt = 16;
     private const int SizeAt = 28;
 
-    private static ReadOnlySpan<byte> Magic => "SQLite format 3\0"u8;
+    internal static ReadOnlySpan<byte> Magic => "SQLite format 3\0"u8;
 
     internal static bool IsPageSize(int bytes) => bytes is >= PageSizeMin and <= PageSizeMax && int.IsPow2(bytes);
 

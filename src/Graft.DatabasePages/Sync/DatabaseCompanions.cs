@@ -24,6 +24,9 @@ internal static class DatabaseCompanions
     internal static TreePath[] FilesOf(TreePath database) =>
         [.. Sidecars.Select(suffix => new TreePath((byte[])[.. database.Bytes.Span, .. suffix])), database];
 
+    /// <summary>Returns the path of a database's WAL, which may be too long to be valid.</summary>
+    internal static TreePath WalOf(TreePath database) => new((byte[])[.. database.Bytes.Span, .. "-wal"u8]);
+
     /// <summary>Returns the database of a sidecar, or else the path itself.</summary>
     internal static TreePath DatabaseOf(TreePath path)
     {

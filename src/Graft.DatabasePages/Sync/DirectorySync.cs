@@ -263,6 +263,19 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 throw new IOException(failure);
             }
 
+            // An earlier import may have sent a WAL or journal without its database. Backups would contain that file,
+            // and SQLite would apply it to another version of the database.
+            foreach (TreePath database in context.Tree.ListDatabases().Where(path => dropped.Contains(path.Root)))
+            {
+                foreach (TreePath file in DatabaseCompanions.FilesOf(database))
+                {
+                    if (context.Tree.TryFind(file, out TreeEntry entry) && entry.Kind == TreeEntryKind.File)
+                    {
+                        await sender.AddDeleteAsync(file);
+                    }
+                }
+            }
+
             // The databases move last, so that an import that is abandoned leaves them as they were.
             foreach ((TreePath from, TreePath to) in moves)
             {

@@ -174,7 +174,7 @@ internal sealed class TreeMirror(SyncContext context)
 
         // A file that should be current and isn't has lost writes in a crash, or was written twice in one clock tick.
         bool isCurrent = context.Manifest.IsCurrent(path, status, entry);
-        bool isReplicated = !isCurrent && context.Manifest.IsReplicated(path, status);
+        bool isReplicated = !isCurrent && MayDiscard(path, status);
         bool isPatched =
             isReplicated
             && status is { Kind: LocalKind.File, Links: 1 }
@@ -386,7 +386,7 @@ internal sealed class TreeMirror(SyncContext context)
                 Remove(child, Local.Stat(child));
             }
         }
-        else if (HasData(status) && !context.Manifest.IsReplicated(path, status))
+        else if (HasData(status) && !MayDiscard(path, status))
         {
             SetAside(path, status);
             return;
@@ -399,6 +399,19 @@ internal sealed class TreeMirror(SyncContext context)
     private static bool HasData(in LocalStatus status) =>
         status.Kind == LocalKind.Link || status is { Kind: LocalKind.File, Size: > 0 };
 
+    private bool MayDiscard(TreePath path, in LocalStatus status) =>
+        context.Manifest.IsReplicated(path, status) && FindUnreplicatedWal(path) is null;
+
+    // A WAL contains only changed pages, so its commits can be recovered only with the same version of the main file.
+    private TreePath? FindUnreplicatedWal(TreePath database) =>
+        DatabaseCompanions.WalOf(database) is { IsValid: true } wal
+        && Local.Stat(wal) is { Kind: LocalKind.File, Size: > 0 } status
+        && !context.Manifest.IsReplicated(wal, status)
+        && !IsIgnored(wal, isDirectory: false)
+        && Local.Stat(database).Kind == LocalKind.File
+            ? wal
+            : (TreePath?)null;
+
     private void SetAside(TreePath path, in LocalStatus status)
     {
         TreePath database = DatabaseCompanions.DatabaseOf(path);
@@ -407,13 +420,23 @@ internal sealed class TreeMirror(SyncContext context)
             context.DeleteFormerDatabase?.Invoke(database);
         }
 
-        if (Local.Stat(path).Kind != LocalKind.Missing)
+        if (FindUnreplicatedWal(database) is { } wal && (path == wal || path == database))
+        {
+            // The flag selects the folder, so both files need the same value.
+            LocalStatus main = Local.Stat(database);
+            bool isInterrupted =
+                context.Manifest.IsInterrupted(Local.Stat(wal))
+                && (context.Manifest.IsInterrupted(main) || context.Manifest.IsReplicated(database, main));
+            Local.SetAside(database, isInterrupted);
+            Local.SetAside(wal, isInterrupted);
+        }
+        else if (Local.Stat(path).Kind != LocalKind.Missing)
         {
             Local.SetAside(path, context.Manifest.IsInterrupted(status));
             return;
         }
 
-        // The database's other files were deleted too, and this pass may already have found them up to date.
+        // The database's other files are gone too, and this pass may already have found them up to date.
         foreach (TreePath file in DatabaseCompanions.FilesOf(database))
         {
             if (file != path && context.Tree.TryFind(file, out _))

@@ -78,9 +78,8 @@ internal static class UnseenEntries
 
     private static bool HasSqliteHeader(ITreeReader tree, TreePath path)
     {
-        ReadOnlySpan<byte> expected = "SQLite format 3\0"u8;
-        Span<byte> header = stackalloc byte[expected.Length];
+        Span<byte> header = stackalloc byte[FirstPage.Magic.Length];
         using ITreeContent? content = tree.Open(path);
-        return content?.Read(0, header) == header.Length && header.SequenceEqual(expected);
+        return content?.Read(0, header) == header.Length && header.SequenceEqual(FirstPage.Magic);
     }
 }

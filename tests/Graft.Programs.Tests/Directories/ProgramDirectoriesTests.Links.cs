@@ -154,6 +154,81 @@ public sealed partial class ProgramDirectoriesTests
     }
 
     [Fact]
+    public async Task A_WAL_that_an_import_sent_without_its_database_is_removed_by_the_next_import()
+    {
+        using var interrupted = new CancellationTokenSource();
+        PageRun run = await DropAndChangeDatabaseAsync();
+
+        // The file is larger than what a round sends ahead, so the WAL is applied before the file is complete.
+        _first.Write("app.db", Draw(4 * Large));
+        _log.Applied = () =>
+        {
+            if (_log.Read("data/app.db-wal") is not null)
+            {
+                interrupted.Cancel();
+            }
+        };
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            _first.Directories.ImportAsync(run, [_first.Root], [], interrupted.Token)
+        );
+        _log.Applied = null;
+        Assert.Equal(["app.db Database", "app.db-wal File"], ListTree());
+
+        await _second.StartAsync();
+
+        Assert.Equal(["app.db Database"], ListTree());
+    }
+
+    [Theory]
+    [InlineData("app.db", "newer")]
+    [InlineData("app.db-wal", "newer")]
+    [InlineData("app.db app.db-wal", "newer")]
+    [InlineData("app.db", null)]
+    public async Task A_WAL_is_moved_aside_together_with_its_main_file(string changed, string? contents)
+    {
+        _second.Write("app.db", SqliteHeader + "base");
+        await _second.StartAsync();
+        await _second.StopAsync();
+        await _first.StartAsync();
+        Array.ForEach(changed.Split(' '), name => _first.Write(name, SqliteHeader + contents));
+        if (contents is null)
+        {
+            _first.Hint(FileHint.Removing, changed);
+            File.Delete(_first[changed]);
+        }
+
+        await _first.StopAsync();
+        (string?, string?) replicated = (ReadTree("app.db"), ReadTree("app.db-wal"));
+        await DroppedRoots.MarkAsync(
+            await _log.BeginRunAsync(),
+            _log.Machine.Tree,
+            contents is null ? [_first.Root] : []
+        );
+        _second.Write("app.db-wal", "local commits");
+
+        await _second.StartAsync();
+
+        Assert.Equal(replicated, (ReadTree("app.db"), ReadTree("app.db-wal")));
+        Assert.Equal("local commits", _second.ReadAside()["app.db-wal"]);
+        Assert.Equal(SqliteHeader + "base", _second.ReadAside().GetValueOrDefault("app.db"));
+    }
+
+    [Fact]
+    public async Task A_database_whose_name_leaves_no_room_for_a_sidecar_is_kept()
+    {
+        string name = new('x', TreePath.NameBytesMax);
+        _first.Write(name, SqliteHeader + "new");
+        _second.Write(name, SqliteHeader + "outdated");
+        await _first.StartAsync();
+        await _first.StopAsync();
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+
+        await _second.StartAsync();
+
+        Assert.Equal(SqliteHeader + "new", _second.Read(name));
+    }
+
+    [Fact]
     public async Task A_restored_directory_no_longer_counts_as_dropped()
     {
         await _first.StartAsync();
@@ -174,6 +249,13 @@ public sealed partial class ProgramDirectoriesTests
     // Leaves the state of an import that failed after it had replaced a database with ordinary files.
     private async Task FailImportOfDatabaseAsync()
     {
+        PageRun run = await DropAndChangeDatabaseAsync();
+        await _first.Directories.ImportAsync(run, [_first.Root], [], CancellationToken.None);
+        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+    }
+
+    private async Task<PageRun> DropAndChangeDatabaseAsync()
+    {
         await _first.StartAsync();
         _first.Hint(FileHint.Promoted, "app.db");
         await CommitPageAsync("data/app.db");
@@ -183,8 +265,7 @@ public sealed partial class ProgramDirectoriesTests
         _first.Write("app.db", SqliteHeader + "new");
         _first.Write("app.db-wal", "new commits");
         _first.Directories.IsNewerDatabase = static _ => true;
-        await _first.Directories.ImportAsync(run, [_first.Root], [], CancellationToken.None);
-        await DroppedRoots.MarkAsync(await _log.BeginRunAsync(), _log.Machine.Tree, []);
+        return run;
     }
 
     private static void Link(string from, string to)
