@@ -165,6 +165,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         }
 
         _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()));
+        _locator?.ResponseEnded = _meter.RecordResponse;
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {
             _proxies.Add(await AppProxy.OpenAsync(rule, mode, _options.Proxies, _locator!, _logger, cancellation));

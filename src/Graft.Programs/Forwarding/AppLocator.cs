@@ -68,6 +68,9 @@ internal sealed class AppLocator : IAppLocator, IDisposable
     /// <summary>Returns the barrier of this machine's latest run. Null without replicated directories.</summary>
     internal Func<IFileBarrier?>? FindBarrier { get; set; }
 
+    /// <inheritdoc cref="BarrierStream.ResponseEnded"/>
+    internal Action<TimeSpan, bool>? ResponseEnded { get; set; }
+
     /// <summary>Creates a locator from a server's view of the cluster.</summary>
     /// <param name="cluster">The server's view of the cluster.</param>
     /// <param name="leader">
@@ -138,7 +141,12 @@ internal sealed class AppLocator : IAppLocator, IDisposable
             }
             else if (await LoopbackPort.ConnectAsync(target.Port, linked.Token) is { } connected)
             {
-                connected.Barrier = target.WaitsForFiles ? FindBarrier?.Invoke() : null;
+                if (target.WaitsForFiles && FindBarrier?.Invoke() is { } barrier)
+                {
+                    var delayed = new BarrierStream(connected, barrier, _time) { ResponseEnded = ResponseEnded };
+                    connected = new ProgramStream(delayed, connected.EndAsync);
+                }
+
                 return Track(connected, _self);
             }
             else

@@ -72,7 +72,14 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
             rate.MinDataRate = null;
         }
 
-        await using Stream caller = await upgrade.UpgradeAsync();
+        bool isFramed = exchange.Request.Headers.ContainsKey(MachineDialer.FramedOutput);
+        if (isFramed)
+        {
+            exchange.Response.Headers[MachineDialer.FramedOutput] = "true";
+        }
+
+        Stream upgraded = await upgrade.UpgradeAsync();
+        await using Stream caller = isFramed ? new ChunkedStream(upgraded) : upgraded;
         try
         {
             await JoinAsync(caller, program, exchange.Aborted);
@@ -93,6 +100,10 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
         try
         {
             await program.CopyToAsync(caller, finished.Token);
+            if (caller is ChunkedStream framed)
+            {
+                await framed.EndAsync();
+            }
         }
         finally
         {

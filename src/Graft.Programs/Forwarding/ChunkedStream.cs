@@ -12,18 +12,28 @@ namespace Graft.Programs;
 /// </remarks>
 /// <param name="connection">The connection, which is disposed with this stream.</param>
 /// <param name="owner">The connection's owner, which is also disposed with this stream.</param>
-internal sealed class ChunkedStream(Stream connection, IDisposable owner) : SequentialStream
+internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null) : SequentialStream
 {
     internal const int HeadBytes = sizeof(uint);
 
     private const int ChunkBytesMax = 64 * 1024;
 
+    private readonly byte[] _head = new byte[HeadBytes];
+    private uint _unread;
+    private bool _hasEnded;
+
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
 
+    /// <summary>
+    /// Whether the other node also sends chunks. Without them, an abort or a crash of that node can look like the end
+    /// of the application's output.
+    /// </summary>
+    internal bool ReadsChunks { get; init; }
+
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        connection.ReadAsync(buffer, cancellationToken);
+        ReadsChunks ? ReadChunkAsync(buffer, cancellationToken) : connection.ReadAsync(buffer, cancellationToken);
 
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer,
@@ -50,10 +60,31 @@ internal sealed class ChunkedStream(Stream connection, IDisposable owner) : Sequ
         if (disposing)
         {
             connection.Dispose();
-            owner.Dispose();
+            owner?.Dispose();
         }
 
         base.Dispose(disposing);
+    }
+
+    private async ValueTask<int> ReadChunkAsync(Memory<byte> buffer, CancellationToken cancellation)
+    {
+        const string Aborted = "The machine that runs the application aborted the response. See its log.";
+        if (_unread == 0 && !_hasEnded)
+        {
+            int length = await connection.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellation);
+            _unread =
+                length == HeadBytes ? BinaryPrimitives.ReadUInt32LittleEndian(_head) : throw new IOException(Aborted);
+            _hasEnded = _unread == 0;
+        }
+
+        if (_hasEnded)
+        {
+            return 0;
+        }
+
+        int count = await connection.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellation);
+        _unread -= (uint)count;
+        return count > 0 || buffer.IsEmpty ? count : throw new IOException(Aborted);
     }
 
     // Send header and data in one write, because each write may become a TLS record and a packet.

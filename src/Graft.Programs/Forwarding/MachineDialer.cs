@@ -20,6 +20,9 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     /// <summary>The query parameter for <see cref="AppTarget.WaitsForFiles"/>.</summary>
     internal const string WaitForFiles = "wait_for_files";
 
+    /// <summary>The header that requests and confirms <see cref="ChunkedStream.ReadsChunks"/>.</summary>
+    internal const string FramedOutput = "Graft-Framed-Output";
+
     private const int ReasonCharactersMax = 500;
 
     private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(3);
@@ -59,10 +62,20 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             request.Headers.Authorization = await ProveAsync(node, target, cancellation);
             request.Headers.Connection.Add("Upgrade");
             request.Headers.Upgrade.Add(new ProductHeaderValue(Protocol));
+
+            // Not for safe requests, which HttpClient retries after a crash only if the connection ends without error.
+            if (application.WaitsForFiles)
+            {
+                request.Headers.Add(FramedOutput, "true");
+            }
+
             HttpResponseMessage response = await _http.SendAsync(request, cancellation);
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
             {
-                var chunked = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response);
+                var chunked = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response)
+                {
+                    ReadsChunks = response.Headers.Contains(FramedOutput),
+                };
                 return new ProgramStream(chunked, chunked.EndAsync);
             }
 

@@ -1,5 +1,3 @@
-using Graft.DatabasePages;
-
 namespace Graft.Programs;
 
 /// <summary>A bidirectional stream to the application, for one reader and one writer at a time.</summary>
@@ -21,12 +19,6 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
     /// </summary>
     internal bool MustRespond { get; set; }
 
-    /// <summary>
-    /// If set, each read waits for this barrier, because the bytes may confirm an upload that no commit has followed.
-    /// So may the end of the stream, which completes a response that has no length.
-    /// </summary>
-    internal IFileBarrier? Barrier { get; set; }
-
     /// <summary>Called once, when the stream is disposed.</summary>
     internal Action<ProgramStream>? Ended { get; set; }
 
@@ -47,11 +39,6 @@ internal sealed class ProgramStream(Stream bytes, Func<ValueTask> end) : Sequent
     {
         ThrowIfAborted();
         int count = await bytes.ReadAsync(buffer, cancellationToken);
-        if (buffer.Length > 0 && Barrier is { } barrier && await barrier.WaitAsync(cancellationToken) is { } failure)
-        {
-            throw new IOException($"The response was discarded, because files could not be replicated. {failure}");
-        }
-
         ThrowIfAborted();
         _hasResponded |= count > 0;
         return _hasResponded || !MustRespond || buffer.Length == 0

@@ -10,6 +10,8 @@ internal sealed class ProgramMeter : IDisposable
     private const string MeterName = "graft";
 
     private readonly Meter _meter;
+    private readonly Histogram<double> _responseWait;
+    private long _responseFailures;
 
     /// <param name="node">This node.</param>
     /// <param name="read">Returns the application's part of this node's health report.</param>
@@ -47,7 +49,29 @@ internal sealed class ProgramMeter : IDisposable
             () => read().ProgramUnreplicatedFiles ?? 0,
             description: "Files set aside on this machine because their data may not have been replicated."
         );
+        _responseWait = _meter.CreateHistogram(
+            "graft.program.response.wait.duration",
+            "s",
+            "Total time that a response to a request such as POST waited for the replication of files.",
+            tags: null,
+            NodeMeters.Latency
+        );
+        _meter.CreateObservableCounter(
+            "graft.program.response.failures",
+            () => Volatile.Read(ref _responseFailures),
+            description: "Responses that were discarded because the application's files could not be replicated."
+        );
     }
 
     public void Dispose() => _meter.Dispose();
+
+    /// <summary>Records a response that has passed the file barrier, or was discarded there.</summary>
+    internal void RecordResponse(TimeSpan waited, bool isDiscarded)
+    {
+        _responseWait.RecordSafely(waited.TotalSeconds);
+        if (isDiscarded)
+        {
+            Interlocked.Increment(ref _responseFailures);
+        }
+    }
 }

@@ -17,7 +17,7 @@ internal sealed class NodeMeters : IDisposable
     internal const string MeterName = "graft";
 
     // Buckets in seconds, from an fsync on fast storage to an election on a slow network.
-    private static readonly InstrumentAdvice<double> Latency = new()
+    internal static readonly InstrumentAdvice<double> Latency = new()
     {
         HistogramBucketBoundaries =
         [

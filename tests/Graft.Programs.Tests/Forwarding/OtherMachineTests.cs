@@ -42,9 +42,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Requests_and_WebSockets_go_through(bool hasTls)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Requests_and_WebSockets_go_through(bool hasTls, bool hasFiles)
     {
         using var certificates = new Certificates();
         TlsOptions? tls = hasTls ? certificates.For("node") : null;
@@ -55,6 +56,9 @@ public sealed class OtherMachineTests : IAsyncLifetime
         );
         GraftServer server = await StartServerAsync(program.Port, tls);
         string door = await OpenAsync(server, program.Port, Credential.OfSecret(_secret), tls);
+        var barrier = new ManualBarrier();
+        barrier.Outcome.SetResult(null);
+        _place!.FindBarrier = _callers[0].Place.FindBarrier = hasFiles ? () => barrier : null;
 
         byte[] body = RandomNumberGenerator.GetBytes(3 << 20);
         for (int i = 0; i < 3; i++)
@@ -84,8 +88,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, answer.StatusCode);
     }
 
-    [Fact]
-    public async Task A_half_close_is_forwarded()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_half_close_is_forwarded(bool waitsForFiles)
     {
         using var program = new TcpListener(IPAddress.Loopback, 0);
         program.Start();
@@ -93,7 +99,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
         GraftServer server = await StartServerAsync(port);
         TestPlace caller = NewCaller(server, Credential.OfSecret(_secret));
 
-        await using ProgramStream stream = await caller.Place.ConnectAsync(new AppTarget(port), Cancellation);
+        await using ProgramStream stream = await caller.Place.ConnectAsync(
+            new AppTarget(port, waitsForFiles),
+            Cancellation
+        );
         await stream.WriteAsync("question"u8.ToArray(), Cancellation);
         await stream.EndAsync();
         using (TcpClient served = await program.AcceptTcpClientAsync(Cancellation))
@@ -234,6 +243,10 @@ public sealed class OtherMachineTests : IAsyncLifetime
         var barrier = new ManualBarrier();
         _place!.FindBarrier = () => barrier;
         _callers[0].Place.FindBarrier = () => isLocal ? barrier : null;
+        var node = new NodeId(4711);
+        using var meter = new ProgramMeter(node, static () => new NodeVitals());
+        using var metrics = new MetricsPage(node);
+        _place.ResponseEnded = _callers[0].Place.ResponseEnded = meter.RecordResponse;
         _callers[0].Elect(isLocal ? TestPlace.Here : TestPlace.There);
 
         Task<HttpResponseMessage> upload = _caller.PostAsync(proxy, content: null, Cancellation);
@@ -246,17 +259,42 @@ public sealed class OtherMachineTests : IAsyncLifetime
 
         Assert.False(wasConfirmedEarly);
         Assert.Equal(("done", expected, 1, 1), (read, response.StatusCode, uploadsAtBarrier, uploads));
+        Assert.Matches(@"\ngraft_program_response_wait_duration_seconds_count\S+ 1\n", metrics.Render());
+        Assert.Matches($@"\ngraft_program_response_failures_total\S+ {(failure is null ? 0 : 1)}\n", metrics.Render());
     }
 
-    [Fact]
-    public async Task The_end_of_a_response_also_requires_replicated_files()
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task The_end_of_a_response_also_requires_replicated_files(bool isLocal, bool hasTls)
     {
+        using var certificates = new Certificates();
+        TlsOptions? tls = hasTls ? certificates.For("node") : null;
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start();
+        int port = ((IPEndPoint)program.LocalEndpoint).Port;
+        GraftServer server = await StartServerAsync(port, tls);
         var barrier = new ManualBarrier();
-        await using var stream = new ProgramStream(Stream.Null, static () => default) { Barrier = barrier };
+        barrier.Outcome.SetResult(null);
+        _place!.FindBarrier = () => barrier;
+        AppLocator caller = isLocal ? _place : NewCaller(server, Credential.OfSecret(_secret), tls).Place;
+        await using ProgramStream stream = await caller.ConnectAsync(
+            new AppTarget(port, WaitsForFiles: true),
+            Cancellation
+        );
+        using TcpClient served = await program.AcceptTcpClientAsync(Cancellation);
+        byte[] head = [.. "HTTP/1.0 200 OK\r\n\r\n"u8];
+        await stream.WriteAsync(new byte[1], Cancellation);
+        await served.GetStream().ReadExactlyAsync(new byte[1], Cancellation);
+        await served.GetStream().WriteAsync(head, Cancellation);
+        await stream.ReadExactlyAsync(head, Cancellation);
 
+        barrier.Outcome = new();
         barrier.Outcome.SetResult("The disk is full.");
+        served.Client.Shutdown(SocketShutdown.Send);
 
-        await Assert.ThrowsAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancellation));
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancellation));
     }
 
     private async Task<WebProgram> StartProgramAsync(RequestDelegate serve)
@@ -346,7 +384,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     {
         internal TaskCompletionSource Reached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        internal TaskCompletionSource<string?> Outcome { get; } = new();
+        internal TaskCompletionSource<string?> Outcome { get; set; } = new();
 
         public async ValueTask<string?> WaitAsync(CancellationToken cancellation)
         {
