@@ -72,7 +72,7 @@ internal sealed record KnownGroups
         return new KnownGroups { AreAllOlder = older > 0 && older == full.Count, Refusal = refusal };
     }
 
-    // A witness knows only the groups that it hosts, and a former member's list is out of date. A lagging follower
+    // A witness knows only the groups that it hosts, and a former member's list is out of date. A lagging member
     // catches up before it responds.
     private static bool KnowsAllGroups(MembersView view, NodeId node) => view.Find(node) is { Member.IsWitness: false };
 

@@ -73,7 +73,7 @@ internal static class StatusVerb
         });
     }
 
-    private static async Task<MemberHealth> QueryHealthAsync(
+    internal static async Task<MemberHealth> QueryHealthAsync(
         Invocation run,
         MembersView view,
         bool isCheck,
@@ -81,6 +81,13 @@ internal static class StatusVerb
     )
     {
         MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
+
+        // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
+        if (!ClusterHealth.Of(view).HasQuorum)
+        {
+            return vitals;
+        }
+
         try
         {
             OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation, isLastAttempt: !isCheck);

@@ -124,7 +124,7 @@ public static class CallMethod
 
     /// <summary>
     /// Lists the application's groups other than the default group, as far as the called node knows them. No request
-    /// body. Response: <see cref="GroupList"/>. Unlike <see cref="ListGroups"/>, serves clients. A follower first
+    /// body. Response: <see cref="GroupList"/>. Unlike <see cref="ListGroups"/>, serves clients. The node first
     /// performs a linearizable read, unless it is a witness, whose list may be incomplete.
     /// Authorized as <see cref="ListMembers"/>. A host that manages its groups itself lists only the default group.
     /// </summary>

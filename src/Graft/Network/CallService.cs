@@ -391,8 +391,9 @@ internal sealed class CallService(
             );
         }
 
-        // A follower may not have applied the creation of a group yet. A witness can't serve reads.
-        if (view.Role != Role.Leader && !view.IsWitness)
+        // Even a leader may not have applied the creation of a group yet, or may have been deposed without knowing it.
+        // A witness can't serve reads.
+        if (!view.IsWitness)
         {
             await NodeRuntime.ReadGroupsAsync(group, request.Remaining, cancellation);
         }
