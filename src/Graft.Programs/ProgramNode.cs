@@ -282,7 +282,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
     private NodeVitals Describe(NodeVitals vitals)
     {
-        vitals = vitals with { IsProgramUp = IsUp, Program = Path.GetFileName(_options.Command[0]) };
+        vitals = vitals with { IsProgramUp = IsUp, Program = _options.Name };
         vitals = PageGroupHealth.AddTo(_health.Describe(vitals), _pages?.Halted?.Message, _pages?.Divergence);
         if (_host is not { } host)
         {
@@ -291,7 +291,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
         DirectoryStatus? directories = _directories?.Describe();
-        string missed = IsUp ? host.Runner.Findings.DescribeMissedDatabase(HasReplicatedDatabase) : "";
+        string missed = IsUp ? MissedDatabase.Describe(host.Runner.Findings, HasReplicatedDatabase) : "";
         string[] notes =
         [
             _health.Note,
@@ -311,21 +311,11 @@ internal sealed class ProgramNode : IAsyncDisposable
     }
 
     // The store of release 0.2.0 always has a database.
-    private bool HasReplicatedDatabase()
-    {
-        try
-        {
-            return _machine.Rules < 2
-                || _machine
-                    .Tree.ListDatabases()
-                    .Any(path => !path.IsRoot || !DatabasePlaceholder.IsAt(_machine.Tree, path.ToString()));
-        }
-        catch (Exception failure) when (ProgramHost.IsLocalFailure(failure))
-        {
-            // An unreadable replica must not prevent the rest of the health report.
-            return true;
-        }
-    }
+    private bool HasReplicatedDatabase() =>
+        _machine.Rules < 2
+        || _machine
+            .Tree.ListDatabases()
+            .Any(path => !path.IsRoot || !DatabasePlaceholder.IsAt(_machine.Tree, path.ToString()));
 
     // Only the page group's leader reports members that lack the pages, so that the warning isn't repeated for every
     // node.

@@ -67,7 +67,7 @@ internal sealed class ProgramApi(
         GraftGroup? pages = data.Group;
         var response = new JsonObject
         {
-            ["name"] = System.IO.Path.GetFileName(options.Command[0]),
+            ["name"] = options.Name,
             ["leader"] = pages?.Leader?.ToString(),
             ["leader_address"] = pages?.Leader is { } leader ? cluster.Find(status, leader)?.ToString() : null,
             ["index"] = pages?.Applied.Value ?? 0,

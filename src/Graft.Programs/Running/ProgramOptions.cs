@@ -8,6 +8,9 @@ internal sealed record ProgramOptions
     /// <summary>The executable, followed by the arguments. Empty for a run without the application.</summary>
     internal required IReadOnlyList<string> Command { get; init; }
 
+    /// <summary>The application's name in messages and reports.</summary>
+    internal string Name => ProgramName.Of(Command);
+
     /// <summary>The application's SQLite files.</summary>
     internal required IReadOnlyList<ProgramDatabase> Databases { get; init; }
 

@@ -42,7 +42,7 @@ internal sealed class ProgramPlacement(
     internal NodeVitals DescribeFiles(NodeVitals vitals) =>
         vitals with
         {
-            Program = Path.GetFileName(options.Command[0]),
+            Program = options.Name,
             HasProgramFile = files.HasOwn,
             ProgramDatabases = MachineFiles.Format(_databases.Select(static each => (each.Name, each.Exists))),
             ProgramRoots = MachineFiles.Format(

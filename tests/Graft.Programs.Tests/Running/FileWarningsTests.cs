@@ -44,6 +44,17 @@ public sealed class FileWarningsTests
     }
 
     [Fact]
+    public void An_unreadable_replica_does_not_count_as_a_replicated_database()
+    {
+        var warnings = new FileWarnings(NullLogger.Instance) { IsGone = static _ => false };
+        warnings.Add((int)Finding.OtherDatabase, "/srv/app.db");
+
+        string problem = MissedDatabase.Describe(warnings, static () => throw new IOException("Input/output error"));
+
+        Assert.Contains("reading the replica failed: Input/output error.", problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_directory_or_database_is_listed_only_while_it_exists()
     {
         DirectoryInfo temporary = Directory.CreateTempSubdirectory("graft-");
