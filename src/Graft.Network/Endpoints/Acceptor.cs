@@ -309,7 +309,11 @@ internal sealed class Acceptor
                 new NetworkEvent(NetworkEventKind.HelloRefused, connection.RemoteName, hello?.Node, refusal.ToString())
                 {
                     Hello = hello,
-                    IsRoutine = refusal.IsRoutine,
+
+                    // A node without data uses this refusal to tell a member from another waiting node.
+                    IsRoutine =
+                        refusal.IsRoutine
+                        || (refusal.Code == RefusalCode.OtherNode && hello?.Expected == WaitingCall.Expected),
                 }
             );
             await Dialer.WriteFrameAsync(

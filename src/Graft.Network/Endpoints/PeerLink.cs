@@ -32,6 +32,7 @@ public sealed class PeerLink
     private DateTimeOffset _since;
     private string _lastError = "";
     private Incarnation _incarnation;
+    private long? _routineSince;
     private long _drops;
     private long _unsent;
     private bool _isConnected;
@@ -290,10 +291,18 @@ public sealed class PeerLink
 
             bool isNewError = _lastError != exception.Message;
             EndAttempt(outbox, exception.Message);
-            if (isNewError && !_closing.IsCancellationRequested)
+
+            // A peer that is starting or stopping is reported again, as a problem, if it stays in that state.
+            bool isRoutine = isNewError && exception is HelloRefusedException { Refusal.IsRoutine: true };
+            bool isOverdue = _routineSince is { } since && _time.GetElapsedTime(since) >= NetworkEvent.StartupGrace;
+            if ((isNewError || isOverdue) && !_closing.IsCancellationRequested)
             {
+                _routineSince = isRoutine ? _time.GetTimestamp() : null;
                 _endpoint.Host.Happened(
                     new NetworkEvent(NetworkEventKind.LinkFailed, address.ToString(), Node, exception.Message)
+                    {
+                        IsRoutine = isRoutine,
+                    }
                 );
             }
 

@@ -9,6 +9,9 @@ namespace Graft.Network;
 /// <param name="Text">A one-sentence description.</param>
 public readonly record struct NetworkEvent(NetworkEventKind Kind, string Remote, NodeId? Node, string Text)
 {
+    /// <summary>How long another node may take to start before waiting for it is logged as a warning.</summary>
+    internal static TimeSpan StartupGrace => TimeSpan.FromSeconds(15);
+
     /// <summary>The rejected handshake, if it could be parsed. The contents are not authenticated.</summary>
     public Hello? Hello { get; init; }
 

@@ -81,5 +81,8 @@ public sealed partial class GraftServer
 
         [LoggerMessage(1406, LogLevel.Warning, "{What}")]
         internal static partial void Archives(ILogger logger, string what);
+
+        [LoggerMessage(1408, LogLevel.Information, "{What}")]
+        internal static partial void WaitsForStartup(ILogger logger, string what);
     }
 }

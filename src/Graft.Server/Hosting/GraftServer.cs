@@ -407,6 +407,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Address = Address,
             Join = [.. node.Join],
             ShouldBootstrap = node.Found,
+            LogProgress = text => Write(Log.WaitsForStartup, text),
         };
         Volatile.Write(ref _bootstrap, coordinator);
         _hasNoCluster = first.IsNew;

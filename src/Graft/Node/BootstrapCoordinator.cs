@@ -13,7 +13,7 @@ namespace Graft;
 /// <param name="network">The transport.</param>
 /// <param name="guard">Authenticates callers and provides this node's credential. Null without authentication.</param>
 /// <param name="time">The clock for the polling delays.</param>
-/// <param name="log">Receives a log message whenever the reason for waiting changes.</param>
+/// <param name="log">Receives a warning whenever the reason for waiting changes.</param>
 internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, TimeProvider time, Action<string> log)
     : IEndpointHost
 {
@@ -31,6 +31,14 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     private bool _shouldBootstrap;
     private bool _isBootstrapping;
     private string _reason = "The node has just started.";
+    private bool _hasWarned;
+    private long _began;
+
+    /// <summary>
+    /// If set, receives the reasons that are normal while the other nodes start. Such a reason becomes a warning only
+    /// after <see cref="NetworkEvent.StartupGrace"/>.
+    /// </summary>
+    internal Action<string>? LogProgress { private get; init; }
 
     /// <summary>
     /// A random id of this process, which lets a node detect that it has contacted itself at another address.
@@ -94,6 +102,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         await using var endpoint = new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
         await endpoint.StartAsync(cancellation);
         IsOver = false;
+        _began = time.GetTimestamp();
         TimeSpan pause = PauseMin;
         while (true)
         {
@@ -315,6 +324,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             {
                 IsJoinable = !refused.Refusal.IsPassing,
                 Trouble = $"{refused.Message}{advice}",
+                IsRejected = !refused.Refusal.IsPassing,
             };
         }
         catch (IOException failure)
@@ -322,6 +332,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             return new PeerProbeResult(address)
             {
                 Trouble = $"Can't determine whether {address} belongs to a cluster: {failure.Message}",
+                IsRejected = failure is HelloRefusedException { Refusal.IsPassing: false },
             };
         }
     }
@@ -336,17 +347,24 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             : Peers is not null ? "No peer belongs to a cluster yet."
             : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
                 + string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText));
+        bool needsOperator =
+            warning.Length > 0
+            || troubles.Length + rivals.Length == 0
+            || Array.Exists(found, static each => each.IsRejected)
+            || time.GetElapsedTime(_began) >= NetworkEvent.StartupGrace;
+        Action<string>? progress = needsOperator ? null : LogProgress;
         lock (_gate)
         {
-            if (_reason == reason)
+            if (_reason == reason && (_hasWarned || progress is not null))
             {
                 return;
             }
 
             _reason = reason;
+            _hasWarned = progress is null;
         }
 
-        log($"{WaitingCall.Refusal} {reason}");
+        (progress ?? log)($"{WaitingCall.Refusal} {reason}");
     }
 
     private static readonly Comparer<NodeAddress> ByText = Comparer<NodeAddress>.Create(

@@ -16,6 +16,9 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// </summary>
     internal bool IsJoinable { get; init; }
 
+    /// <summary>Whether the peer rejected the probe for a reason that a retry won't fix.</summary>
+    internal bool IsRejected { get; init; }
+
     /// <summary>Whether the peer has no data, and runs a release without effects replication.</summary>
     internal bool IsOlder { get; init; }
 

@@ -320,6 +320,35 @@ public sealed class BootstrapCoordinatorTests
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waits);
         });
 
+    [Theory]
+    [InlineData(true, 10, 1, 0)]
+    [InlineData(true, 60, 1, 1)]
+    [InlineData(false, 1, 0, 1)]
+    public void Waiting_is_a_warning_only_if_it_lasts_or_needs_an_operator(
+        bool hasPeers,
+        int seconds,
+        int noteCount,
+        int warningCount
+    ) => WorldContext.Run(1, async world =>
+        {
+            List<string> notes = [];
+            List<string> warnings = [];
+            using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(seconds), world.Time);
+            BootstrapCoordinator coordinator = Room(
+                new MemoryNetwork(),
+                world,
+                Three[0],
+                hasPeers ? Three : [],
+                isToFound: false,
+                warnings.Add,
+                progress: notes.Add
+            );
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => coordinator.WaitAsync(stop.Token));
+
+            Assert.Equal((noteCount, warningCount), (notes.Count, warnings.Count));
+        });
+
     [Fact]
     public void Messages_round_trip_and_malformed_ones_are_rejected()
     {
@@ -368,7 +397,8 @@ public sealed class BootstrapCoordinatorTests
         NodeAddress[] named,
         bool isToFound,
         Action<string>? tell = null,
-        NodeAuthenticator? desk = null
+        NodeAuthenticator? desk = null,
+        Action<string>? progress = null
     ) =>
         new(
             network.At(address.Host),
@@ -381,5 +411,6 @@ public sealed class BootstrapCoordinatorTests
             Join = named,
             ShouldBootstrap = isToFound,
             InstanceId = address.Host[0],
+            LogProgress = progress,
         };
 }
