@@ -224,15 +224,23 @@ public sealed class VitalsTests
     }
 
     [Fact]
-    public void Unknown_values_are_omitted_or_null()
+    public void A_leader_that_counted_zero_commits_is_reported_as_idle()
     {
-        MemberHealth vitals = Vitals(new NodeVitals());
+        MemberHealth vitals = Vitals(new NodeVitals { Commits = 0 });
 
         Assert.EndsWith(
             "no writes in the last minute\nno backup recorded\n",
             StatusText.ForPeople(new ClusterId(42), View, vitals, TableFormat.Plain),
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public void Unknown_values_are_omitted_or_null()
+    {
+        MemberHealth vitals = Vitals(new NodeVitals());
+
+        Assert.Equal("no backup recorded\n", HealthFormatter.Of(View, vitals));
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View, vitals));
         Assert.Equal(JsonValueKind.Null, json.RootElement.GetProperty("backupAgeSeconds").ValueKind);
         Assert.Equal(

@@ -21,7 +21,7 @@ internal static class HealthFormatter
 
         string[] writes =
         [
-            leader.Commits is 0 or null ? "no writes in the last minute" : $"writes {Rate(leader)}/s",
+            leader.Commits is 0 ? "no writes in the last minute" : $"writes {Rate(leader)}/s",
             .. leader.CommitMedian is { } median
                 ?
                 [
@@ -46,7 +46,10 @@ internal static class HealthFormatter
                 ? [$"replicates {ReplicationModeNames.Of(effects)}"]
                 : Array.Empty<string>(),
         ];
-        return $"{string.Join("   ", writes)}\n{string.Join("   ", data)}\n"
+
+        // An embedded node doesn't report its commits, which doesn't mean that it is idle.
+        return (leader.Commits is null ? "" : $"{string.Join("   ", writes)}\n")
+            + $"{string.Join("   ", data)}\n"
             + ArchiveText.Line(vitals.Archive)
             + ProgramText.Lines(view, vitals)
             + OfProgramFiles(view, vitals)
