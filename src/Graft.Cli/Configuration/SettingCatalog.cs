@@ -312,7 +312,7 @@ internal static class SettingCatalog
         "GRAFT_ELECTION_TIMEOUT",
         "--election-timeout",
         "How long a node waits without hearing from the leader before starting an election. "
-            + "Use the same value on every node"
+            + "Use the same value on every node. If the timeout isn't set, 'graft run' uses 3s instead of the default"
     )
     {
         Use = SettingUse.Nodes,
