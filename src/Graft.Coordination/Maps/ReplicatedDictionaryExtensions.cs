@@ -48,7 +48,7 @@ public static class ReplicatedDictionaryExtensions
     /// <param name="type">The JSON metadata of the value type.</param>
     /// <param name="configure">Configures the size limits.</param>
     /// <inheritdoc cref="AddReplicatedDictionary{TKey, TValue}(
-    /// IServiceCollection, string, Action{ReplicatedDictionaryOptions})"/>
+    /// IServiceCollection, string, Action{ReplicatedDictionaryOptions})" path="/*[not(self::param)]"/>
     public static IServiceCollection AddReplicatedDictionary<TKey, TValue>(
         this IServiceCollection services,
         string name,
@@ -78,7 +78,8 @@ public static class ReplicatedDictionaryExtensions
     /// <param name="name">The dictionary's name, which must be the same in all applications.</param>
     /// <param name="options">The size limits.</param>
     /// <inheritdoc cref="AddReplicatedDictionary{TKey, TValue}(
-    /// IServiceCollection, string, Action{ReplicatedDictionaryOptions})"/>
+    /// IServiceCollection, string, Action{ReplicatedDictionaryOptions})"
+    /// path="/*[self::typeparam or self::exception]"/>
     /// <returns>The dictionary. Nothing is sent until the first operation.</returns>
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
@@ -95,7 +96,8 @@ public static class ReplicatedDictionaryExtensions
     /// <param name="name">The dictionary's name.</param>
     /// <param name="type">The JSON metadata of the value type.</param>
     /// <param name="options">The size limits.</param>
-    /// <inheritdoc cref="OpenDictionary{TKey, TValue}(GraftCoordination, string, ReplicatedDictionaryOptions)"/>
+    /// <inheritdoc cref="OpenDictionary{TKey, TValue}(GraftCoordination, string, ReplicatedDictionaryOptions)"
+    /// path="/*[not(self::param)]"/>
     public static IReplicatedDictionary<TKey, TValue> OpenDictionary<TKey, TValue>(
         this GraftCoordination coordination,
         string name,

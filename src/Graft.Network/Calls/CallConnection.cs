@@ -137,7 +137,8 @@ public sealed class CallConnection : IAsyncDisposable
         CancellationToken cancellation
     ) => CallAsync(method, group, body, timeout, hops: 0, onItem: null, cancellation);
 
-    /// <inheritdoc cref="CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, CancellationToken)"/>
+    /// <inheritdoc cref="CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, CancellationToken)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="method">The method number, as defined by the host.</param>
     /// <param name="group">The target group.</param>
     /// <param name="body">

@@ -48,7 +48,7 @@ public sealed class CallLine : IAsyncDisposable
     }
 
     /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte,
-    /// Action{ReadOnlyMemory{byte}}, CancellationToken)"/>
+    /// Action{ReadOnlyMemory{byte}}, CancellationToken)" path="/*[not(self::param)]"/>
     /// <param name="method">The method number, as defined by the host.</param>
     /// <param name="group">The target group.</param>
     /// <param name="body">The request body, at most <see cref="WireLimits.CallBodyBytesMax"/> bytes.</param>

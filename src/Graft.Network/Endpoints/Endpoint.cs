@@ -141,7 +141,7 @@ public sealed class Endpoint : IAsyncDisposable
 
     /// <summary>Calls a node over a connection shared by all calls to that node.</summary>
     /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte,
-    /// Action{ReadOnlyMemory{byte}}, CancellationToken)"/>
+    /// Action{ReadOnlyMemory{byte}}, CancellationToken)" path="/*[not(self::param)]"/>
     /// <param name="node">
     /// The node to call. The address comes from <see cref="SetAddress"/> or <see cref="FindAddress"/>. If neither
     /// provides one, the call fails without sending the request.

@@ -63,7 +63,8 @@ public static class GraftServiceCollectionExtensions
     /// <param name="section">The configuration section with the <see cref="GraftOptions"/>.</param>
     /// <param name="commands">The JSON metadata for commands.</param>
     /// <param name="results">The JSON metadata for results.</param>
-    /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"/>
+    /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"
+    /// path="/*[not(self::param)]"/>
     public static IServiceCollection AddGraft<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
         TCommand,
@@ -96,7 +97,8 @@ public static class GraftServiceCollectionExtensions
     /// <param name="section">The configuration section with the <see cref="GraftOptions"/>.</param>
     /// <param name="commands">The serializer for commands, which must be the same on every node.</param>
     /// <param name="results">The serializer for results, which must be the same on every node.</param>
-    /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"/>
+    /// <inheritdoc cref="AddGraft{TMachine, TCommand, TResult}(IServiceCollection, IConfiguration)"
+    /// path="/*[not(self::param)]"/>
     public static IServiceCollection AddGraft<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMachine,
         TCommand,

@@ -77,7 +77,8 @@ public sealed partial class GraftNode
     /// startup, and later by whichever thread first encounters a group. Calls never overlap.
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
-    /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"/>
+    /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"
+    /// path="/*[not(self::param)]"/>
     public static Task<GraftNode> StartAsync(
         NodeOptions options,
         Func<GroupId, IStateMachine?> machines,
@@ -116,7 +117,8 @@ public sealed partial class GraftNode
     /// startup, and later by whichever thread first encounters a group. Calls never overlap.
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
-    /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"/>
+    /// <inheritdoc cref="StartAsync(NodeOptions, Func{IStateMachine}, CancellationToken)"
+    /// path="/*[not(self::param)]"/>
     public static Task<GraftNode> StartAsync(
         NodeOptions options,
         NodeSeams seams,
