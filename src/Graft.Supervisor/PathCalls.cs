@@ -45,7 +45,7 @@ internal sealed class PathCalls(
             return;
         }
 
-        if (writes && databases.IsBeingReplaced(_path.Real))
+        if (writes && databases.IsBeingReplaced(_path.Real, call.Process))
         {
             Delayed.Enqueue(call);
             return;
@@ -104,7 +104,7 @@ internal sealed class PathCalls(
     internal void Overwrite(in Notification call, int database, int flags)
     {
         byte[] path = Encoding.UTF8.GetBytes(databases.PathOf(database));
-        if (databases.TryRelease(path, ownDescriptors: (flags & Linux.ReadWrite) != 0 ? 1 : 0))
+        if (databases.TryRelease(path, call.Process, ownDescriptors: (flags & Linux.ReadWrite) != 0 ? 1 : 0))
         {
             listener.Continue(call.Id);
         }
@@ -251,8 +251,8 @@ internal sealed class PathCalls(
     private bool TryRelease(in Notification call, CallerPath path)
     {
         bool isReleased = TryFind(path, 0, out int database, out _)
-            ? databases.TryRelease(Encoding.UTF8.GetBytes(databases.PathOf(database)))
-            : path.Real.IsEmpty || databases.TryRelease(path.Real);
+            ? databases.TryRelease(Encoding.UTF8.GetBytes(databases.PathOf(database)), call.Process)
+            : path.Real.IsEmpty || databases.TryRelease(path.Real, call.Process);
         if (!isReleased)
         {
             DelayOrRefuse(call, path.Real);

@@ -38,8 +38,9 @@ internal interface IGuardedDatabases
     /// truncate the path. Returns true if there are none, and false if one is in use.
     /// </summary>
     /// <param name="realPath">The path.</param>
+    /// <param name="thread">The thread that makes the call.</param>
     /// <param name="ownDescriptors">The number of read-write descriptors that the call itself uses.</param>
-    bool TryRelease(ReadOnlySpan<byte> realPath, int ownDescriptors = 0);
+    bool TryRelease(ReadOnlySpan<byte> realPath, int thread, int ownDescriptors = 0);
 
     /// <summary>
     /// Returns whether SQLite may be changing a promoted database: a process holds one of its locks, or its journal is
@@ -52,7 +53,9 @@ internal interface IGuardedDatabases
     /// Returns whether a path belongs to a database that was just released for a call that the kernel hasn't executed
     /// yet. An open must then wait, or it would make the old file a database again.
     /// </summary>
-    bool IsBeingReplaced(ReadOnlySpan<byte> realPath);
+    /// <param name="realPath">The path.</param>
+    /// <param name="caller">The thread that is opening the path, or 0.</param>
+    bool IsBeingReplaced(ReadOnlySpan<byte> realPath, int caller = 0);
 
     /// <summary>Handles the node's decision. Returns false if no database is waiting for this number.</summary>
     bool Decide(ulong number, bool isAccepted);

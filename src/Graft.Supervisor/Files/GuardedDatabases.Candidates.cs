@@ -42,6 +42,12 @@ internal sealed partial class GuardedDatabases
             }
 
             DatabasePath? database = _databases[position];
+            if (database?.Guard is { IsUnsent: true, IsUnsendable: true })
+            {
+                // The obstacle may have been removed since the last poll.
+                database.Guard.Poll(Now);
+            }
+
             if (database?.Guard is { IsUnsent: true, IsUnsendable: false } guard)
             {
                 isSent = false;
@@ -272,10 +278,25 @@ internal sealed partial class GuardedDatabases
         }
 
         using DatabaseFiles? files = TryInspect(named);
-        if (files is not null && DatabaseHeader.Read(files).IsComplete && TryPromote(named))
+        if (
+            files is not null
+            && DatabaseHeader.Read(files).IsComplete
+            && !(mustBeStable && IsSidecarBeingCopied(named))
+            && TryPromote(named)
+        )
         {
             named.Guard!.Announce();
         }
+    }
+
+    // A guard wouldn't see the rest of the copy, and would take the file for a complete database in the meantime.
+    private static bool IsSidecarBeingCopied(DatabasePath named)
+    {
+        return IsBeingCopied([.. named.Real, .. "-journal"u8]) || IsBeingCopied([.. named.Real, .. "-wal"u8]);
+
+        static bool IsBeingCopied(ReadOnlySpan<byte> path) =>
+            DatabasePath.Examine(path) is { Kind: FileKind.Regular } file
+            && WatchedDescriptors.HasUnwatchedWriterInRun(file.Identity);
     }
 
     private void Refuse(in HeldCall call, DatabasePath path, int error, string reason)

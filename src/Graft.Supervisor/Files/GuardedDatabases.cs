@@ -19,9 +19,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     // The number that stands for the result of the last search, if that file has no guard.
     private const int Unguarded = DatabasesMax;
 
-    // How long opens wait for a call that replaces a database. The call may also fail, and then changes nothing.
-    private const int ReplaceMilliseconds = 2000;
-
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 
@@ -41,7 +38,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     // By position. The named databases come first, and keep their positions while they are ordinary files.
     private readonly List<DatabasePath?> _databases = [];
     private readonly ConcurrentDictionary<FileIdentity, (DatabasePath Database, FileRole Role)> _files = [];
-    private readonly List<(byte[] Path, FileStamp Stamp, long Until)> _released = [];
+    private readonly PendingReplacements _released = new();
     private int _rules;
     private bool _hasMajority = true;
     private (int Position, long Began, long Next) _audit = (0, 0, Now + AuditPauseMin);
@@ -171,7 +168,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         }
     }
 
-    public bool TryRelease(ReadOnlySpan<byte> realPath, int ownDescriptors = 0)
+    public bool TryRelease(ReadOnlySpan<byte> realPath, int thread, int ownDescriptors = 0)
     {
         DatabasePath.Split(realPath, out ReadOnlySpan<byte> main);
         List<DatabasePath>? affected = null;
@@ -198,27 +195,18 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
                 && DatabasePath.Examine(database.Real).Stamp is { Length: > 0 } stamp
             )
             {
-                _released.Add((database.Real, stamp, Now + ReplaceMilliseconds));
+                _released.Add(database.Real, stamp, thread, Now);
             }
         }
 
-        affected?.ForEach(Release);
+        affected?.ForEach(database => Release(database, thread));
         return true;
     }
 
-    public bool IsBeingReplaced(ReadOnlySpan<byte> realPath)
+    public bool IsBeingReplaced(ReadOnlySpan<byte> realPath, int caller = 0)
     {
         DatabasePath.Split(realPath, out ReadOnlySpan<byte> main);
-        _released.RemoveAll(static each => Now >= each.Until);
-        foreach ((byte[] path, FileStamp stamp, _) in _released)
-        {
-            if (main.SequenceEqual(path) && DatabasePath.Examine(path).Stamp == stamp)
-            {
-                return true;
-            }
-        }
-
-        return false;
+        return _released.Contains(main, caller, Now);
     }
 
     public bool Decide(ulong number, bool isAccepted)
@@ -442,11 +430,11 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         return isPrepared;
     }
 
-    private void Release(DatabasePath database)
+    private void Release(DatabasePath database, int thread)
     {
         DatabaseGuard guard = database.Guard!;
         _past = (_past.Commits + guard.Commits, _past.Repairs + guard.Repairs, _past.Refused + guard.Refused);
-        _released.Add((database.Real, database.Files!.ReadStamp(out _), Now + ReplaceMilliseconds));
+        _released.Add(database.Real, database.Files!.ReadStamp(out _), thread, Now);
         database.Files.Dispose();
         (database.Guard, database.Files, database.LastStamp) = (null, null, default);
         _databases[database.Position] = database.Named is null ? null : database;

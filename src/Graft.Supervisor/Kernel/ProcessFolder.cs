@@ -13,6 +13,8 @@ internal static unsafe class ProcessFolder
     /// <summary>The maximum length of a path from <see cref="WritePath"/>.</summary>
     internal const int PathMax = 64;
 
+    private const int StatusBytes = 256;
+
     /// <summary>Writes a null-terminated path such as /proc/12/fd/3.</summary>
     /// <param name="path">The destination.</param>
     /// <param name="process">The process id.</param>
@@ -114,18 +116,24 @@ internal static unsafe class ProcessFolder
     }
 
     /// <summary>Returns the parent of a process, or 0 if either has exited.</summary>
-    internal static int ReadParent(int process)
-    {
-        Span<byte> path = stackalloc byte[PathMax];
-        Span<byte> status = stackalloc byte[256];
-        WritePath(path, process, "/stat"u8);
-
-        // The format is "12 (a name) S 1 ...", and the name may contain any character.
-        return
-            Linux.TryReadStart(path, status)
-            && status.LastIndexOf((byte)')') is > 0 and int end
-            && Utf8Parser.TryParse(status[(end + ") S ".Length)..], out int parent, out _)
+    internal static int ReadParent(int process) =>
+        ReadStatus(process, stackalloc byte[StatusBytes]) is [_, _, .. var rest]
+        && Utf8Parser.TryParse(rest, out int parent, out _)
             ? parent
             : 0;
+
+    /// <summary>Returns whether a thread is runnable or in an uninterruptible wait, as for the disk.</summary>
+    internal static bool IsActive(int thread) =>
+        ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'R' or (byte)'D', ..];
+
+    // Returns the fields from the state on. The format is "12 (a name) S 1 ...", and the name may contain any
+    // character.
+    private static ReadOnlySpan<byte> ReadStatus(int process, Span<byte> buffer)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, process, "/stat"u8);
+        return Linux.TryReadStart(path, buffer) && buffer.LastIndexOf((byte)')') is > 0 and int end
+            ? buffer[(end + ") ".Length)..]
+            : [];
     }
 }

@@ -60,11 +60,16 @@ internal static class WatchedDescriptors
     /// Counts the watched descriptors through which the run's processes can read and write a file, as SQLite
     /// connections do.
     /// </summary>
-    internal static int CountInRun(FileIdentity file)
+    internal static int CountInRun(FileIdentity file) => CountWritersInRun(file, isWatched: true);
+
+    /// <summary>Returns whether any process of the run can write to a file through an unwatched descriptor.</summary>
+    internal static bool HasUnwatchedWriterInRun(FileIdentity file) => CountWritersInRun(file, isWatched: false) > 0;
+
+    private static int CountWritersInRun(FileIdentity file, bool isWatched)
     {
         var tree = new ProcessTree();
         tree.Read();
-        return tree.Processes.Where(tree.IsDescendant).Sum(process => CountWriters(process, file, isWatched: true));
+        return tree.Processes.Where(tree.IsDescendant).Sum(process => CountWriters(process, file, isWatched));
     }
 
     private static int CountWriters(int process, FileIdentity file, bool isWatched)
