@@ -15,6 +15,10 @@ internal static class SupervisorCommand
     // SECCOMP_IOCTL_NOTIF_ADDFD, without which no write to a database would be intercepted.
     private static readonly Version KernelMin = new(5, 9);
 
+    // Never disposed: the runtime dispatches signals asynchronously, so a signal that was meant for the application
+    // could otherwise kill the supervisor during its last checkpoint.
+    private static readonly List<PosixSignalRegistration> Signals = [];
+
     /// <summary>The reason that this machine cannot supervise an application, or null if it can.</summary>
     internal static string? UnsupportedReason =>
         !OperatingSystem.IsLinux() || RuntimeInformation.OSArchitecture != Architecture.X64
@@ -25,7 +29,7 @@ internal static class SupervisorCommand
                 + "Upgrade the kernel, or use graft start."
         : null;
 
-    internal static int Run(string[] arguments)
+    internal static int Run(string[] arguments, ShutdownTimeouts? timeouts = null)
     {
         if (UnsupportedReason is { } reason)
         {
@@ -36,7 +40,7 @@ internal static class SupervisorCommand
         AppDomain.CurrentDomain.UnhandledException += (_, _) => ProcessTree.End();
         try
         {
-            return Supervise(SupervisorOptions.Parse(arguments));
+            return Supervise(SupervisorOptions.Parse(arguments), timeouts ?? new ShutdownTimeouts());
         }
         catch (FormatException failure)
         {
@@ -51,25 +55,25 @@ internal static class SupervisorCommand
         }
     }
 
-    private static int Supervise(SupervisorOptions options)
+    private static int Supervise(SupervisorOptions options, ShutdownTimeouts timeouts)
     {
         ProcessTree.AdoptOrphans();
         LastRun.End(options.Home);
         using var node = new NodeSocket(options.Node);
         try
         {
-            return Supervise(options, node);
+            return Supervise(options, timeouts, node);
         }
         catch (IOException failure) when (options.Protocol > 1)
         {
             ProcessTree.End();
             node.SendFailed(failure.Message);
-            node.Drain();
+            node.Drain(timeouts.Drain);
             throw;
         }
     }
 
-    private static int Supervise(SupervisorOptions options, NodeSocket node)
+    private static int Supervise(SupervisorOptions options, ShutdownTimeouts timeouts, NodeSocket node)
     {
         const int ChildChanged = 17;
         if (!new RunMark(options.Home).TryApply())
@@ -82,14 +86,12 @@ internal static class SupervisorCommand
             );
         }
 
-        using var loop = new SupervisorLoop(options, node);
-        PosixSignalRegistration[] signals = [.. ForwardSignals(loop)];
+        using var loop = new SupervisorLoop(options, timeouts, node);
+        Signals.AddRange(ForwardSignals(loop));
 
         // The runtime has just installed a handler for SIGCHLD, which would run at every ptrace stop for no purpose.
         Linux.RestoreDefaultAction(ChildChanged);
-        int exitCode = loop.Run();
-        Array.ForEach(signals, signal => signal.Dispose());
-        return exitCode;
+        return loop.Run();
     }
 
     // Forwards signals to the application. In the foreground, the terminal already sends SIGHUP, SIGINT and SIGQUIT to

@@ -13,12 +13,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private const int SoonMilliseconds = 10;
     private const int IdleMilliseconds = 1000;
 
-    // The grace period for processes that outlive the application, and for the application's last commits to be
-    // decided.
-    private const int LeftBehindMilliseconds = 5000;
-
     private readonly NodeSocket _node;
     private readonly SupervisorOptions _options;
+    private readonly ShutdownTimeouts _timeouts;
     private readonly GuardedDatabases _databases;
     private readonly RunProcesses _processes;
     private readonly ExecCommands _commands;
@@ -37,9 +34,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private long _allocated;
     private long _killAt = long.MaxValue;
 
-    internal SupervisorLoop(SupervisorOptions options, NodeSocket node)
+    internal SupervisorLoop(SupervisorOptions options, ShutdownTimeouts timeouts, NodeSocket node)
     {
         _options = options;
+        _timeouts = timeouts;
         _node = node;
         var roots = new RunRoots(options.Roots, options.Databases, ExcludePatterns.Parse(options.Excludes));
         _wake = (int)Linux.Call(SystemCall.Event, 0, Linux.CloseOnExecute);
@@ -90,7 +88,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             End();
         }
 
-        _node.Drain();
+        _node.Drain(_timeouts.Drain);
         _commands.ReportOutcomes(isLast: true);
 
         // A run that is stopped before its application starts has not failed.
@@ -102,7 +100,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
         _node.Log(LogLevel.Debug, Summarize());
         _node.SendEnded(exitCode);
-        _node.Drain();
+        _node.Drain(_timeouts.Drain);
         return exitCode;
     }
 
@@ -329,7 +327,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         {
             _isExitHandled = true;
             _allocated = GC.GetAllocatedBytesForCurrentThread() - _allocated;
-            _killAt = Math.Min(_killAt, Now + LeftBehindMilliseconds);
+            _killAt = Math.Min(_killAt, Now + _timeouts.LeftBehind);
             if (ProcessTree.Signal(Linux.Terminate) is > 0 and int count)
             {
                 _node.Log(
@@ -358,7 +356,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _isOver = true;
         Wake();
         ProcessTree.End();
-        Thread.Sleep(1000);
+        Thread.Sleep(_timeouts.ForcedExit);
         Linux.Call(SystemCall.Exit, SupervisorCommand.Failed);
     }
 

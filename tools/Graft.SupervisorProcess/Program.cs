@@ -4,7 +4,9 @@ using Graft.Supervisor;
 // command does.
 if (args is not ["exec", var node, "--", ..])
 {
-    return SupervisorCommand.Run(args);
+    // The tests expect an orderly shutdown, even if a process stalls for longer than the default timeouts.
+    const int Milliseconds = 120_000;
+    return SupervisorCommand.Run(args, new ShutdownTimeouts(Milliseconds, Milliseconds, Milliseconds));
 }
 
 using var call = new ExecCall(node);

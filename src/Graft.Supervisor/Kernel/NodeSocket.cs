@@ -134,13 +134,12 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         _written = 0;
     }
 
-    /// <summary>Blocks until all data is sent, for at most 5 seconds.</summary>
-    internal void Drain()
+    /// <summary>Blocks until all data is sent, or the timeout expires.</summary>
+    internal void Drain(int milliseconds)
     {
-        const int Pauses = 500;
         const int PauseMilliseconds = 10;
         Flush();
-        for (int pause = 0; pause < Pauses && HasOutput && !IsClosed; pause++)
+        for (int pause = 0; pause < milliseconds / PauseMilliseconds && HasOutput && !IsClosed; pause++)
         {
             Thread.Sleep(PauseMilliseconds);
             Flush();

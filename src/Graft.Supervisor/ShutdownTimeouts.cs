@@ -1,0 +1,9 @@
+namespace Graft.Supervisor;
+
+/// <summary>How long each stage of a shutdown waits before it gives up, in milliseconds.</summary>
+/// <param name="LeftBehind">
+/// The grace period for processes that outlive the application, and for the application's last commits to be decided.
+/// </param>
+/// <param name="Drain">The time for the node to read the last messages.</param>
+/// <param name="ForcedExit">The time for the main loop to exit after the lease has expired.</param>
+internal sealed record ShutdownTimeouts(int LeftBehind = 5000, int Drain = 5000, int ForcedExit = 1000);
