@@ -6,9 +6,12 @@ namespace Graft.EndToEnd.Tests.Programs;
 public sealed class DirectoryTests : IAsyncDisposable
 {
     // Saves files as web applications do, and records their hashes. The last commit depends on all of them.
+    // A leader change kills the script, so it must be able to start over.
     private const string Upload = """
         import hashlib, os, sqlite3, sys
         db = sqlite3.connect('site/app.db')
+        db.execute('DROP TABLE IF EXISTS uploads')
+        if os.path.exists('site/linked'): os.unlink('site/linked')
         draft = os.open('site', os.O_TMPFILE | os.O_WRONLY)
         os.link(f'/proc/self/fd/{draft}', 'linked', dst_dir_fd=os.open('site', os.O_RDONLY))
         db.execute('CREATE TABLE uploads(path, hash)')
@@ -25,20 +28,20 @@ public sealed class DirectoryTests : IAsyncDisposable
             db.execute('INSERT INTO uploads VALUES (?, ?)', (path, digest.hexdigest()))
         for n in range(int(sys.argv[1])): save(f'site/uploads/{n % 100}/{n}', 0)
         save('site/video/large', int(sys.argv[2]))
-        open('site/app.log', 'w').write('local')
+        open(f'site/{os.path.basename(os.getcwd())}.log', 'w').write('local')
         db.commit()
         print('saved')
         """;
 
     private const string Check = """
-        import hashlib, os, sqlite3
+        import hashlib, os, sqlite3, sys
         def digest(path):
             result = hashlib.sha256()
             with open(path, 'rb') as file:
                 while chunk := file.read(1 << 20): result.update(chunk)
             return result.hexdigest()
         rows = sqlite3.connect('site/app.db').execute('SELECT * FROM uploads').fetchall()
-        print(sum(digest(path) == hash for path, hash in rows), open('site/key').read(), os.path.exists('site/app.log'))
+        print(sum(digest(path) == hash for path, hash in rows), open('site/key').read(), os.path.exists(sys.argv[1]))
         """;
 
     // Like Ghost, confirms an upload without a commit. The confirmation is the name of the machine.
@@ -82,7 +85,8 @@ public sealed class DirectoryTests : IAsyncDisposable
         (ProgramMachine leader, _) = await RunPythonAsync([Upload, $"{files}", $"{megabytes}"], bound.Token);
         await leader.DisposeAsync();
         _machines.Remove(leader);
-        (_, string found) = await RunPythonAsync([Check], bound.Token);
+        string log = $"site/{Path.GetFileName(leader.Directory)}.log";
+        (_, string found) = await RunPythonAsync([Check, log], bound.Token);
 
         Assert.Equal($"{files + 2} adopted False", found.Trim());
     }

@@ -18,6 +18,7 @@ public sealed class FailureTests : IDisposable
         node.Ask("create table t(a)");
         node.Send(NodeMessage.Majority, 0, 0);
         node.WaitForLog("Quorum lost");
+        node.Ask("pragma busy_timeout=200");
         Assert.Equal("database is locked", node.Ask("insert into t values(1)"));
         Assert.Equal("[]", node.Ask("select * from t"));
 
@@ -116,9 +117,10 @@ public sealed class FailureTests : IDisposable
             """
         );
 
-        Assert.Equal(128 + 9, node.WaitForExit());
+        int exitCode = node.WaitForExit();
 
         int[] processes = [.. node.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)];
+        Assert.Equal(128 + (node.HasStarted ? Linux.Kill : Linux.Terminate), exitCode);
         Assert.DoesNotContain(processes, process => Directory.Exists($"/proc/{process}"));
         return processes.Length;
     }
@@ -128,9 +130,9 @@ public sealed class FailureTests : IDisposable
     {
         for (int run = 0; run < 4; run++)
         {
-            using NodeDouble node = _folder.Start("python3", "-c", Writers.Killed, $"{run * 100000}", "100");
+            using NodeDouble node = _folder.Start("python3", "-c", Writers.Killed, $"{run * 100000}", "inf");
             int before = node.Commits;
-            node.WaitFor(() => node.Commits > before + 50 + (37 * run));
+            node.WaitFor(() => node.Commits > before + 50 + (37 * run) && _folder.HasEnoughConfirmed);
             node.Kill();
             _folder.Restore();
         }

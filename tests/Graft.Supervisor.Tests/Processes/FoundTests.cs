@@ -98,12 +98,17 @@ public sealed class FoundTests : IDisposable
         node.Ask("create table t(a)");
 
         using Process outside = Process.Start(
-            new ProcessStartInfo("sh", ["-c", "exec sleep 1000 3>> app.db"]) { WorkingDirectory = _folder.Folder }
+            new ProcessStartInfo("sh", ["-c", "exec 3>> app.db; read line"])
+            {
+                WorkingDirectory = _folder.Folder,
+                UseShellExecute = false,
+                RedirectStandardInput = true,
+            }
         )!;
 
         node.WaitFor(() => node.Found.Count > 0);
         outside.Kill();
-        Assert.Equal([(Finding.OutsideWriter, $"{outside.Id} sleep {_folder.Database}")], node.Found);
+        Assert.Equal([(Finding.OutsideWriter, $"{outside.Id} sh {_folder.Database}")], node.Found);
         node.EndInput();
         Assert.Equal(0, node.WaitForExit());
         _folder.AssertCopied();

@@ -139,6 +139,9 @@ internal sealed class NodeDouble : IDisposable
 
     internal IReadOnlyList<(Finding What, string Text)> Found { get; private set; } = [];
 
+    /// <summary>Whether the supervisor has reported that it is starting the application.</summary>
+    internal bool HasStarted { get; private set; }
+
     /// <summary>Whether the supervisor has reported that all processes of the run have exited.</summary>
     internal bool HasEnded { get; private set; }
 
@@ -192,6 +195,7 @@ internal sealed class NodeDouble : IDisposable
         if (!_process.HasExited)
         {
             _process.Kill(entireProcessTree: true);
+            _process.WaitForExit(HangLimit.Duration);
         }
 
         _isReading = true;
@@ -226,6 +230,19 @@ internal sealed class NodeDouble : IDisposable
         _process.StandardInput.Flush();
     }
 
+    /// <summary>Sends a line of input to an application that may already have been killed.</summary>
+    internal void TypeIfRunning(string line)
+    {
+        try
+        {
+            Type(line);
+        }
+        catch (IOException)
+        {
+            // The pipe has no reader left.
+        }
+    }
+
     internal void EndInput() => _process.StandardInput.Close();
 
     /// <summary>While holding, commits are received but not decided.</summary>
@@ -255,7 +272,10 @@ internal sealed class NodeDouble : IDisposable
         }
     }
 
-    /// <summary>Pauses or resumes reading. Messages accumulate while it is paused.</summary>
+    /// <summary>
+    /// Pauses or resumes reading. The pause begins at the next message that isn't an audit, because an unanswered
+    /// background audit would block the application's writes before they produce any message.
+    /// </summary>
     internal void Read(bool isReading) => _isReading = isReading;
 
     /// <param name="seconds">The application's expected run time, added to the hang limit.</param>
@@ -313,8 +333,8 @@ internal sealed class NodeDouble : IDisposable
         byte[] header = new byte[MessageHeader.Size];
         while (TryReceive(header))
         {
-            SpinWait.SpinUntil(() => _isReading);
             MessageHeader message = MessageHeader.Read(header);
+            SpinWait.SpinUntil(() => _isReading || message.Kind == (byte)SupervisorMessage.Audit);
             byte[] body = new byte[message.Length];
             if (!TryReceive(body))
             {
@@ -353,6 +373,9 @@ internal sealed class NodeDouble : IDisposable
                 break;
             case SupervisorMessage.Log:
                 Log.Add(Encoding.UTF8.GetString(body));
+                break;
+            case SupervisorMessage.Started:
+                HasStarted = true;
                 break;
             case SupervisorMessage.Ended:
                 HasEnded = true;

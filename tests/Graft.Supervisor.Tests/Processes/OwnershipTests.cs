@@ -474,7 +474,7 @@ public sealed class OwnershipTests : IDisposable
         int commits = node.Commits;
 
         _folder.Type("sh", "-c", command);
-        node.Type("insert into t values('mixed')");
+        node.TypeIfRunning("insert into t values('mixed')");
 
         Assert.Equal((128 + Linux.Kill, commits), (node.WaitForExit(), node.Commits));
         Assert.Contains("app.db", node.Failure, StringComparison.Ordinal);
@@ -544,7 +544,9 @@ public sealed class OwnershipTests : IDisposable
         File.Copy(Path.Join(_folder.Folder, "old.db"), _folder.Database);
         NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
         node.Ask("update t set a = 2");
-        node.Ask("pragma wal_checkpoint");
+
+        // A checkpoint reports "busy" while the supervisor is running its own.
+        node.WaitFor(() => node.Ask("pragma wal_checkpoint").StartsWith("[(0,", StringComparison.Ordinal));
         return node;
     }
 

@@ -9,7 +9,7 @@ internal sealed class ProgramFolder : IDisposable
     /// <summary>A script that prints one line of output per line of SQL, until its input ends.</summary>
     internal const string Shell = """
         import sqlite3, sys
-        c = sqlite3.connect("app.db", timeout=0.2, isolation_level=None)
+        c = sqlite3.connect("app.db", timeout=600, isolation_level=None)
         for line in sys.stdin:
             try:
                 print(c.execute(line).fetchall(), flush=True)
@@ -55,6 +55,9 @@ internal sealed class ProgramFolder : IDisposable
     internal bool IsTracing { get; set; } = true;
 
     internal string Database => Path.Join(Folder, "app.db");
+
+    /// <summary>Whether <see cref="AssertConfirmed"/> has enough transactions to check.</summary>
+    internal bool HasEnoughConfirmed => File.ReadLines(Path.Join(Folder, "confirmed")).Skip(20).Any();
 
     public void Dispose() => Directory.Delete(Folder, recursive: true);
 

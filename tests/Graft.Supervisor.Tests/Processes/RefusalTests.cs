@@ -41,6 +41,9 @@ public sealed class RefusalTests : IDisposable
             c = sqlite3.connect("app.db", isolation_level=None)
             c.execute("pragma wal_autocheckpoint=0")
             c.execute("create table t(a)")
+            # An open snapshot keeps the supervisor's idle checkpoint from completing the main file.
+            reader = sqlite3.connect("app.db", isolation_level=None)
+            reader.executescript("begin; select * from t")
             c.execute("insert into t values(randomblob(100000))")
             for name in "app.db", "app.db-wal", "app.db-shm":
                 print(subprocess.run(["truncate", "-s", "0", name], stderr=subprocess.DEVNULL).returncode)
@@ -53,7 +56,10 @@ public sealed class RefusalTests : IDisposable
             for who in "other", "checkpoint":
                 print(subprocess.run([sys.executable, "-c", cut, who], stderr=subprocess.DEVNULL).returncode)
             print(c.execute("select length(a) from t").fetchall())
-            print(c.execute("pragma wal_checkpoint(truncate)").fetchall())
+            reader.close()
+            # The result is "busy" while the supervisor holds the checkpoint lock.
+            while (result := c.execute("pragma wal_checkpoint(truncate)").fetchall())[0][0]: pass
+            print(result)
             """
         );
 

@@ -6,7 +6,7 @@ internal static class Writers
     /// <summary>
     /// Three concurrent writers, one of which is killed and replaced every few milliseconds. Arguments: a number unique
     /// to this run, the duration in seconds, and optionally SQL for each new connection. Each line of "confirmed" is a
-    /// transaction that SQLite acknowledged.
+    /// transaction that SQLite acknowledged. The script runs past its duration until there are more than 20 lines.
     /// </summary>
     internal const string Killed = """
         import os, random, signal, sqlite3, sys, time
@@ -47,7 +47,7 @@ internal static class Writers
             return process
         writers = [start() for _ in range(3)]
         end = time.monotonic() + seconds
-        while time.monotonic() < end:
+        while time.monotonic() < end or not os.path.exists("confirmed") or len(open("confirmed").readlines()) <= 20:
             time.sleep(choice.random() * 0.03 + 0.004)
             place = choice.randrange(3)
             os.kill(writers[place], signal.SIGKILL)
