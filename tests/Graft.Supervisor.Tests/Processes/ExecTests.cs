@@ -149,18 +149,17 @@ public sealed class ExecTests : IDisposable
     [Theory]
     [InlineData("exec $GRAFT cat < app.db", "The command's stdin is")]
     [InlineData("exec $GRAFT echo >> app.db-wal", "The command's stdout is")]
-    public void Redirection_to_a_database_file_is_rejected_because_closing_it_releases_locks(
-        string line,
-        string expected
-    )
+    public void Redirection_to_a_database_file_is_rejected_before_the_command_runs(string line, string expected)
     {
-        string locks = ReadLocks();
+        byte[] wal = File.ReadAllBytes(_folder.Database + "-wal");
         using TypedLine typed = Type(line);
 
         Assert.Equal(126, typed.WaitForExitCode());
 
-        Assert.StartsWith(expected, typed.ReadAll().Errors, StringComparison.Ordinal);
-        Assert.Equal(locks, ReadLocks());
+        (string output, string errors) = typed.ReadAll();
+        Assert.StartsWith(expected, errors, StringComparison.Ordinal);
+        Assert.Empty(output);
+        Assert.Equal(wal, File.ReadAllBytes(_folder.Database + "-wal"));
         End();
     }
 
@@ -177,16 +176,6 @@ public sealed class ExecTests : IDisposable
     }
 
     private TypedLine Type(string line, params string[] words) => new(_node, _folder.Folder, line, words);
-
-    // Returns the supervisor's locks, which keep each database open in WAL mode.
-    private string ReadLocks() =>
-        string.Join(
-            '\n',
-            File.ReadLines("/proc/locks")
-                .Where(line => line.Contains($" {_node.SupervisorId} ", StringComparison.Ordinal))
-                .Select(static line => line[(line.IndexOf(':', StringComparison.Ordinal) + 1)..])
-                .Order()
-        );
 
     private void End()
     {

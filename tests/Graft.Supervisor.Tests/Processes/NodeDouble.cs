@@ -116,8 +116,6 @@ internal sealed class NodeDouble : IDisposable
 
     internal DatabaseCopy[] Copies { get; }
 
-    internal int SupervisorId => _process.Id;
-
     internal List<string> Log { get; } = [];
 
     internal IReadOnlyList<(HintKind Kind, string Path)> Hints { get; private set; } = [];
