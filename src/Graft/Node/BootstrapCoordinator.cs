@@ -343,7 +343,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         string[] troubles = [.. all.Where(static each => each.Length > 0)];
         string reason =
             troubles.Length > 0 ? string.Join(' ', troubles)
-            : rivals.Length > 0 ? $"{rivals[0].Address} is bootstrapping a cluster."
+            : rivals.Length > 0 ? $"{rivals[0].Address} has offered to bootstrap the cluster. Only one node will."
             : Peers is not null ? "No peer belongs to a cluster yet."
             : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
                 + string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText));
