@@ -20,6 +20,7 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
 
     private readonly byte[] _head = new byte[HeadBytes];
     private uint _unread;
+    private bool _hasOutput;
     private bool _hasEnded;
 
     public override bool CanRead => true;
@@ -68,12 +69,13 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
 
     private async ValueTask<int> ReadChunkAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        const string Aborted = "The machine that runs the application aborted the response. See its log.";
         if (_unread == 0 && !_hasEnded)
         {
             int length = await connection.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellation);
             _unread =
-                length == HeadBytes ? BinaryPrimitives.ReadUInt32LittleEndian(_head) : throw new IOException(Aborted);
+                length == HeadBytes
+                    ? BinaryPrimitives.ReadUInt32LittleEndian(_head)
+                    : throw new TunnelAbortedException(_hasOutput);
             _hasEnded = _unread == 0;
         }
 
@@ -84,7 +86,8 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
 
         int count = await connection.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellation);
         _unread -= (uint)count;
-        return count > 0 || buffer.IsEmpty ? count : throw new IOException(Aborted);
+        _hasOutput |= count > 0;
+        return count > 0 || buffer.IsEmpty ? count : throw new TunnelAbortedException(_hasOutput);
     }
 
     // Send header and data in one write, because each write may become a TLS record and a packet.

@@ -50,6 +50,10 @@ internal sealed class HttpProxy : IAsyncDisposable
 
     // Requests that may change files have their own connections, so that reads never wait for replication.
     private readonly HttpMessageInvoker _uploads;
+
+    // If a reused connection closes while HttpClient waits for status 100, it resends even a POST, although the
+    // application may have acted on the headers. These connections are therefore never reused.
+    private readonly HttpMessageInvoker _uploadsWithExpect;
     private readonly TrustedProxies _proxies;
     private readonly ForwardedRequest _transformer;
     private readonly WebApplication _web;
@@ -61,6 +65,7 @@ internal sealed class HttpProxy : IAsyncDisposable
         _transformer = new ForwardedRequest(proxies);
         _program = CreatePool(new AppTarget(rule.ProgramPort));
         _uploads = CreatePool(new AppTarget(rule.ProgramPort, WaitsForFiles: true));
+        _uploadsWithExpect = CreatePool(new AppTarget(rule.ProgramPort, WaitsForFiles: true), reuses: false);
         _web = Build();
         _forwarder = _web.Services.GetRequiredService<IHttpForwarder>();
     }
@@ -76,9 +81,10 @@ internal sealed class HttpProxy : IAsyncDisposable
         await _web.DisposeAsync();
         _program.Dispose();
         _uploads.Dispose();
+        _uploadsWithExpect.Dispose();
     }
 
-    private HttpMessageInvoker CreatePool(AppTarget target) =>
+    private HttpMessageInvoker CreatePool(AppTarget target, bool reuses = true) =>
         new(
             new ProgramRequests(
                 new SocketsHttpHandler
@@ -86,6 +92,7 @@ internal sealed class HttpProxy : IAsyncDisposable
                     ConnectCallback = (_, cancellation) => ConnectAsync(target, cancellation),
                     ConnectTimeout = Timeout.InfiniteTimeSpan,
                     PooledConnectionIdleTimeout = IdleMax,
+                    PooledConnectionLifetime = reuses ? Timeout.InfiniteTimeSpan : TimeSpan.Zero,
                     MaxResponseHeadersLength = HeadKilobytesMax,
                     AllowAutoRedirect = false,
                     AutomaticDecompression = DecompressionMethods.None,
@@ -147,11 +154,13 @@ internal sealed class HttpProxy : IAsyncDisposable
             _log.UntrustedProxy(ForwardedRequest.Unmap(context.Connection.RemoteIpAddress)!);
         }
 
-        bool mayUpload = _locator.HasFiles && !ProgramRequests.IsSafeMethod(HttpMethod.Parse(context.Request.Method));
+        // The leader may replicate files even if this machine doesn't.
+        bool mayUpload = !ProgramRequests.IsSafeMethod(HttpMethod.Parse(context.Request.Method));
+        HttpMessageInvoker uploads = context.Request.Headers.Expect.Count > 0 ? _uploadsWithExpect : _uploads;
         ForwarderError error = await _forwarder.SendAsync(
             context,
             ForwardedRequest.Prefix,
-            mayUpload ? _uploads : _program,
+            mayUpload ? uploads : _program,
             Config,
             _transformer,
             context.RequestAborted
@@ -179,7 +188,7 @@ internal sealed class HttpProxy : IAsyncDisposable
         else if (context.Response.StatusCode == StatusCodes.Status502BadGateway)
         {
             _log.Lost(failure?.GetBaseException().Message ?? "");
-            await RespondAsync(context, mayUpload ? UploadLostText : LostText);
+            await RespondAsync(context, mayUpload && _locator.HasFiles ? UploadLostText : LostText);
         }
     }
 

@@ -9,7 +9,7 @@ internal interface IAppLocator
     /// </summary>
     string LastError { get; }
 
-    /// <summary>Whether the application has replicated directories.</summary>
+    /// <summary>Whether this machine has replicated directories. The leader may differ.</summary>
     bool HasFiles { get; }
 
     /// <summary>

@@ -62,12 +62,7 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             request.Headers.Authorization = await ProveAsync(node, target, cancellation);
             request.Headers.Connection.Add("Upgrade");
             request.Headers.Upgrade.Add(new ProductHeaderValue(Protocol));
-
-            // Not for safe requests, which HttpClient retries after a crash only if the connection ends without error.
-            if (application.WaitsForFiles)
-            {
-                request.Headers.Add(FramedOutput, "true");
-            }
+            request.Headers.Add(FramedOutput, "true");
 
             HttpResponseMessage response = await _http.SendAsync(request, cancellation);
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols)

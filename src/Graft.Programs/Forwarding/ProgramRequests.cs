@@ -6,7 +6,9 @@ namespace Graft.Programs;
 /// </summary>
 internal sealed class ProgramRequests(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
-    protected override Task<HttpResponseMessage> SendAsync(
+    private const int RetriesMax = 3;
+
+    protected override async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request,
         CancellationToken cancellationToken
     )
@@ -22,7 +24,21 @@ internal sealed class ProgramRequests(HttpMessageHandler inner) : DelegatingHand
             request.Content ??= new ByteArrayContent([]);
         }
 
-        return base.SendAsync(request, cancellationToken);
+        for (int retries = 0; ; retries++)
+        {
+            try
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+            catch (HttpRequestException exception)
+                when (exception.InnerException is TunnelAbortedException { HadOutput: true }
+                    && request.Content is null
+                    && retries < RetriesMax
+                )
+            {
+                // HttpClient retries a safe request if a reused connection closes, but not if reading from it fails.
+            }
+        }
     }
 
     /// <summary>The safe methods of RFC 9110, section 9.2.1, except TRACE.</summary>

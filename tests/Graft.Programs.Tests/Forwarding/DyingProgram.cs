@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Graft.Programs.Tests;
 
 /// <summary>
-/// Responds to GET requests. On any other request it closes the connection, as the OS does when a process dies.
+/// Responds to PUT requests. On any other request it closes the connection, as the OS does when a process dies.
 /// </summary>
 internal sealed class DyingProgram : IAsyncDisposable
 {
@@ -63,7 +63,7 @@ internal sealed class DyingProgram : IAsyncDisposable
                 await reader.ReadBlockAsync(new char[length], Cancellation);
             }
 
-            if (!request.StartsWith("GET ", StringComparison.Ordinal))
+            if (!request.StartsWith("PUT ", StringComparison.Ordinal))
             {
                 Deaths++;
                 return;

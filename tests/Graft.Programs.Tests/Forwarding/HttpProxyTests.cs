@@ -243,18 +243,24 @@ public sealed class HttpProxyTests : IAsyncLifetime
     [InlineData("POST", "body")]
     [InlineData("POST", "")]
     [InlineData("DELETE", null)]
-    public async Task A_request_that_was_sent_when_the_program_died_is_not_sent_again(string method, string? body)
+    [InlineData("POST", "", true)]
+    public async Task A_request_that_was_sent_when_the_program_died_is_not_sent_again(
+        string method,
+        string? body,
+        bool expectsContinue = false
+    )
     {
         var program = new DyingProgram();
         _parts.Add(program);
         string door = await OpenAsync(program.Port);
 
         // Reuse a connection that has already served a request, because an HTTP client may treat its failure as
-        // staleness and retry.
-        using HttpResponseMessage first = await _caller.GetAsync(new Uri(door), Cancellation);
+        // staleness and retry. Unsafe methods have their own connections.
+        using HttpResponseMessage first = await _caller.PutAsync(new Uri(door), content: null, Cancellation);
         using var request = new HttpRequestMessage(new HttpMethod(method), door)
         {
             Content = body is null ? null : new StringContent(body),
+            Headers = { ExpectContinue = expectsContinue },
         };
         using HttpResponseMessage answer = await _caller.SendAsync(request, Cancellation);
 

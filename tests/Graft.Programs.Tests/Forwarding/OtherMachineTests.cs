@@ -226,10 +226,13 @@ public sealed class OtherMachineTests : IAsyncLifetime
     [InlineData(false, null, HttpStatusCode.OK)]
     [InlineData(true, "The disk is full.", HttpStatusCode.BadGateway)]
     [InlineData(false, "The disk is full.", HttpStatusCode.BadGateway)]
+    [InlineData(false, null, HttpStatusCode.OK, false)]
+    [InlineData(false, "The disk is full.", HttpStatusCode.BadGateway, false)]
     public async Task An_upload_is_confirmed_only_once_its_file_is_replicated_and_reads_do_not_wait(
         bool isLocal,
         string? failure,
-        HttpStatusCode expected
+        HttpStatusCode expected,
+        bool proxyHasFiles = true
     )
     {
         int uploads = 0;
@@ -242,7 +245,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
         var proxy = new Uri(await OpenAsync(server, program.Port, Credential.OfSecret(_secret)));
         var barrier = new ManualBarrier();
         _place!.FindBarrier = () => barrier;
-        _callers[0].Place.FindBarrier = () => isLocal ? barrier : null;
+        _callers[0].Place.FindBarrier = proxyHasFiles ? () => isLocal ? barrier : null : null;
         var node = new NodeId(4711);
         using var meter = new ProgramMeter(node, static () => new NodeVitals());
         using var metrics = new MetricsPage(node);
@@ -295,6 +298,66 @@ public sealed class OtherMachineTests : IAsyncLifetime
         served.Client.Shutdown(SocketShutdown.Send);
 
         await Assert.ThrowsAnyAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancellation));
+    }
+
+    [Fact]
+    public async Task A_download_without_a_length_fails_if_the_leader_stops()
+    {
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start();
+        int port = ((IPEndPoint)program.LocalEndpoint).Port;
+        var proxy = new Uri(await OpenAsync(await StartServerAsync(port), port, Credential.OfSecret(_secret)));
+        Task<Stream> download = _caller.GetStreamAsync(proxy, Cancellation);
+        using TcpClient served = await program.AcceptTcpClientAsync(Cancellation);
+        await served.GetStream().ReadExactlyAsync(new byte[1], Cancellation);
+        await served.GetStream().WriteAsync("HTTP/1.0 200 OK\r\n\r\nhalf"u8.ToArray(), Cancellation);
+        await using Stream body = await download;
+
+        _place!.Dispose();
+
+        await Assert.ThrowsAnyAsync<IOException>(() => body.CopyToAsync(Stream.Null, Cancellation));
+    }
+
+    [Theory]
+    [InlineData("GET", true, 2)]
+    [InlineData("GET", false, 1)]
+    [InlineData("DELETE", true, 1)]
+    public async Task Only_a_safe_request_on_a_reused_tunnel_is_retried(string method, bool isReused, int expected)
+    {
+        int attempts = 0;
+        WebProgram program = await StartProgramAsync(context =>
+        {
+            if (context.Request.Path == "/abort" && Interlocked.Increment(ref attempts) == 1)
+            {
+                context.Abort();
+            }
+
+            return Task.CompletedTask;
+        });
+        AppLocator caller = NewCaller(await StartServerAsync(program.Port), Credential.OfSecret(_secret)).Place;
+
+        // The proxy's own pool would close the idle connection if the test stalled for a second.
+        var pool = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+            ConnectCallback = async (_, cancellation) =>
+            {
+                ProgramStream stream = await caller.ConnectAsync(new AppTarget(program.Port), cancellation);
+                stream.MustRespond = true;
+                return stream;
+            },
+        };
+        using var client = new HttpClient(new ProgramRequests(pool));
+        if (isReused)
+        {
+            await client.GetStringAsync(new Uri(ForwardedRequest.Prefix), Cancellation);
+        }
+
+        using var request = new HttpRequestMessage(new HttpMethod(method), ForwardedRequest.Prefix + "/abort");
+        Exception? failure = await Record.ExceptionAsync(() => client.SendAsync(request, Cancellation));
+
+        Assert.Equal((expected, expected > 1), (attempts, failure is null));
     }
 
     private async Task<WebProgram> StartProgramAsync(RequestDelegate serve)
