@@ -310,7 +310,7 @@ internal sealed class Acceptor
                 {
                     Hello = hello,
 
-                    // A node without data uses this refusal to tell a member from another waiting node.
+                    // A node without data uses this refusal to distinguish a member from another waiting node.
                     IsRoutine =
                         refusal.IsRoutine
                         || (refusal.Code == RefusalCode.OtherNode && hello?.Expected == WaitingCall.Expected),
