@@ -37,7 +37,9 @@ public sealed class CommandTests : IAsyncDisposable
     public async Task Rows_of_any_length_are_exported()
     {
         await _nodes.StartAsync(1);
-        string[] peer = ["-c", _nodes.Addresses[0]];
+
+        // A read's first attempt gets half of the timeout, and these 18 MB can take longer on a busy machine.
+        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", "50s"];
         const string Rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 120000) ";
 
         GraftCommand all = await _nodes.ExpectAsync(
