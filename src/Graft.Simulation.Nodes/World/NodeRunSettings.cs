@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Graft.Simulation.Disks;
 
 namespace Graft.Simulation.Nodes;
 
@@ -43,4 +44,7 @@ public sealed class NodeRunSettings
 
     /// <summary>The state machine under test, or null to use the simulation's own.</summary>
     internal Subject? Subject { get; init; }
+
+    /// <summary>Lets a test damage a node's disk each time the node is about to start.</summary>
+    internal Action<SimulatedDisk>? BeforeStart { get; init; }
 }

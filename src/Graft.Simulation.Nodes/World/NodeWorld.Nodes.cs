@@ -126,6 +126,7 @@ public sealed partial class NodeWorld
             FlushTime = () => DrawFlushTime(node),
             DiskCalls = () => node.Disk.CallCount,
         };
+        _settings.BeforeStart?.Invoke(node.Disk);
         ListMachine machine = CreateMachine(node, process);
         machine.SupportedVersion = _options.Rollouts.Upgrade(
             node,

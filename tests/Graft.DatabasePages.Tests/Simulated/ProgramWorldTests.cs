@@ -1,4 +1,5 @@
 using System.Reflection;
+using Graft.Simulation.Disks;
 using Graft.Simulation.Nodes;
 using Graft.Swarm;
 using Graft.Testing;
@@ -36,6 +37,18 @@ public sealed class ProgramWorldTests
     public void A_replica_that_meets_a_read_error_when_it_opens_is_rebuilt_from_the_log()
     {
         List<string> trace = [];
+        string? journal = null;
+        void DamageFirstJournal(SimulatedDisk disk)
+        {
+            string? first = disk
+                .VisibleFiles.Where(static file => file.StartsWith("state/store/journal-", StringComparison.Ordinal))
+                .Min(StringComparer.Ordinal);
+            if (journal is null && first is not null)
+            {
+                journal = first;
+                disk.MakeUnreadable(journal, 0, disk.ReadVisible(journal).Length);
+            }
+        }
 
         NodeSeedReport report = NodeWorld.Run(
             28,
@@ -43,12 +56,16 @@ public sealed class ProgramWorldTests
             {
                 Seconds = 11,
                 Subject = new ProgramSubject().Subject,
+                BeforeStart = DamageFirstJournal,
                 Trace = trace.Add,
             }
         );
 
         Assert.True(report.Failure is null, $"{report.Failure}\n{report.Where}");
-        Assert.Contains(trace, static line => line.Contains("is rebuilt from the log", StringComparison.Ordinal));
+        Assert.Contains(trace, line =>
+            line.Contains("is rebuilt from the log", StringComparison.Ordinal)
+            && line.Contains($"Could not read {journal}", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
