@@ -40,6 +40,9 @@ internal sealed class FileManifest : IDisposable
     private long _length;
     private bool _generation;
 
+    // The records of the import that is in progress, or null.
+    private List<(ulong Key, ulong Stamp, ulong Version)>? _imported;
+
     // The number of records that were added, and how many of their files are durable.
     private long _recorded;
     private long _synced = -1;
@@ -221,6 +224,31 @@ internal sealed class FileManifest : IDisposable
         }
     }
 
+    /// <summary>Postpones new records until <see cref="EndImport"/>.</summary>
+    /// <remarks>
+    /// If the import fails, another machine's import may delete or overwrite the files that it has sent. This machine
+    /// then has their only copies, which the mirror must not discard.
+    /// </remarks>
+    internal void BeginImport()
+    {
+        lock (_gate)
+        {
+            _imported = [];
+        }
+    }
+
+    /// <summary>Adds the postponed records if the import is complete, and otherwise drops them.</summary>
+    internal void EndImport(bool isComplete)
+    {
+        List<(ulong Key, ulong Stamp, ulong Version)>? imported;
+        lock (_gate)
+        {
+            (imported, _imported) = (isComplete ? _imported : null, null);
+        }
+
+        imported?.ForEach(record => Put(record.Key, record.Stamp, record.Version));
+    }
+
     /// <summary>Begins a scan that looks up every file.</summary>
     internal void BeginSweep()
     {
@@ -292,6 +320,12 @@ internal sealed class FileManifest : IDisposable
         Encode(bytes, key, stamp, version);
         lock (_gate)
         {
+            if (_imported is not null)
+            {
+                _imported.Add((key, stamp, version));
+                return;
+            }
+
             bool isKnown = _records.TryGetValue(key, out Record old) && (old.Stamp, old.Version) == (stamp, version);
             _records[key] = new Record(stamp, version, _generation);
             if (!isKnown)

@@ -35,6 +35,9 @@ internal sealed record SyncContext(
     /// <summary>The databases of the tree that an import replaces with this machine's files.</summary>
     internal IReadOnlyList<TreePath> NewerDatabases { get; init; } = [];
 
+    /// <summary>The roots that an import merges with the contents that the tree had when they were dropped.</summary>
+    internal IReadOnlyList<TreePath> DroppedRoots { get; init; } = [];
+
     /// <summary>
     /// Returns whether the hint of an open of an existing path may be on its way. The empty path stands for all
     /// <see cref="FileHint.Linked"/> hints.

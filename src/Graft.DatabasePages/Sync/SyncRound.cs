@@ -459,6 +459,7 @@ internal sealed class SyncRound
         }
         else if (contents.File is { } file)
         {
+            await ImportedDatabases.HoldAsync(_context, _sender, seen, file);
             await _files.SendAsync(file, seen, seen.Path, move: null, cancellation);
             return true;
         }

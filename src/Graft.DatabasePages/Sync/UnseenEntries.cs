@@ -68,7 +68,7 @@ internal static class UnseenEntries
             (local.Kind == LocalKind.Missing || Array.Exists(DatabaseCompanions.FilesOf(path), IsUnseenVersion))
             && HasSqliteHeader(context.Tree, path);
 
-        // An interrupted import may have sent a file without recording it, and must still send the file's sidecars.
+        // A failed import records nothing in the manifest, so its files are recognized by their size and time.
         bool IsUnseenVersion(TreePath path) =>
             context.Tree.TryFind(path, out TreeEntry entry)
             && !seen.Contains(entry.Version)

@@ -255,7 +255,7 @@ internal sealed class ProgramDirectories : IDisposable
                     .. Tree.ListDatabases()
                         .Where(path => context.Roots.Contains(path.Root) && IsNewerDatabase(path.ToString())),
                 ];
-                await DirectorySync.ImportAsync(context with { NewerDatabases = newer }, run, moves, cancellation);
+                await DirectoryImport.RunAsync(context with { NewerDatabases = newer }, run, moves, cancellation);
                 return true;
             });
         }

@@ -31,7 +31,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
             SmallFileBytes = Small,
         };
         PageRun run = await _log.BeginRunAsync();
-        await DirectorySync.ImportAsync(context, run, [], CancellationToken.None);
+        await DirectoryImport.RunAsync(context, run, [], CancellationToken.None);
         _sync = new DirectorySync(context, run) { Replaced = path => _replaced.Add(path.ToString()) };
         await _sync.BeginAsync(CancellationToken.None);
     }

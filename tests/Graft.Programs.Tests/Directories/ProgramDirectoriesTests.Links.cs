@@ -154,29 +154,17 @@ public sealed partial class ProgramDirectoriesTests
     }
 
     [Fact]
-    public async Task A_WAL_that_an_import_sent_without_its_database_is_removed_by_the_next_import()
+    public async Task An_import_replaces_a_database_with_a_main_file_and_its_WAL_in_one_log_entry()
     {
-        using var interrupted = new CancellationTokenSource();
         PageRun run = await DropAndChangeDatabaseAsync();
 
-        // The file is larger than what a round sends ahead, so the WAL is applied before the file is complete.
+        // The file is larger than what a round sends ahead, so the WAL is staged before the file is complete.
         _first.Write("app.db", Draw(4 * Large));
-        _log.Applied = () =>
-        {
-            if (_log.Read("data/app.db-wal") is not null)
-            {
-                interrupted.Cancel();
-            }
-        };
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
-            _first.Directories.ImportAsync(run, [_first.Root], [], interrupted.Token)
-        );
-        _log.Applied = null;
-        Assert.Equal(["app.db Database", "app.db-wal File"], ListTree());
+        List<string> states = [];
+        _log.Applied = () => states.Add(string.Join(", ", ListTree()));
+        await _first.Directories.ImportAsync(run, [_first.Root], [], CancellationToken.None);
 
-        await _second.StartAsync();
-
-        Assert.Equal(["app.db Database"], ListTree());
+        Assert.Equal(["app.db Database", "app.db File, app.db-wal File"], states.Distinct());
     }
 
     [Theory]

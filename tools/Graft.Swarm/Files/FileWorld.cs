@@ -130,7 +130,7 @@ internal sealed partial class FileWorld
             }
 
             installer.Exit();
-            await DirectorySync.ImportAsync(active.Context!, run, [], CancellationToken.None);
+            await DirectoryImport.RunAsync(active.Context!, run, [], CancellationToken.None);
         }
 
         Mirror(active, isFull: true);
