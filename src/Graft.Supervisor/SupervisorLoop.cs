@@ -46,7 +46,14 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _refusals = new CallRefusals(_listener, node, options.Protocol);
         var held = new HeldCalls(_listener, _refusals.Report);
         _databases = new GuardedDatabases(
-            new GuardOptions(options.Databases, options.Replicated, options.Protocol, options.Rules, options.IsWhole),
+            new GuardOptions(
+                options.Databases,
+                options.Replicated,
+                options.Protocol,
+                options.Rules,
+                options.IsWhole,
+                options.KeepsWal
+            ),
             held,
             node,
             roots,

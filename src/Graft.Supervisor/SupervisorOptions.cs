@@ -24,7 +24,8 @@ internal sealed record SupervisorOptions(
 {
     internal const string Usage =
         "--node SOCKET --run NUMBER --home DIRECTORY [--protocol 2] [--rules NUMBER] [--whole] [--database FILE]... "
-        + "[--files NAME=DIRECTORY]... [--exclude PATTERN]... [--replicated FILE]... (--idle | -- PROGRAM [ARGUMENTS])";
+        + "[--files NAME=DIRECTORY]... [--exclude PATTERN]... [--replicated FILE]... [--keep-wal] "
+        + "(--idle | -- PROGRAM [ARGUMENTS])";
 
     private static readonly string[] WithValue =
     [
@@ -51,6 +52,9 @@ internal sealed record SupervisorOptions(
     /// <summary>Whether the run has no application, and only serves <c>graft exec</c>.</summary>
     internal bool IsIdle { get; private init; }
 
+    /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
+    internal bool KeepsWal { get; private init; }
+
     /// <summary>The replicated directories.</summary>
     internal IReadOnlyList<FileRoot> Roots { get; private init; } = [];
 
@@ -66,7 +70,7 @@ internal sealed record SupervisorOptions(
         for (; index < arguments.Length && arguments[index] != "--"; index++)
         {
             string name = arguments[index];
-            bool hasValue = name is not ("--whole" or "--idle");
+            bool hasValue = name is not ("--whole" or "--idle" or "--keep-wal");
             if (hasValue && (!WithValue.Contains(name, StringComparer.Ordinal) || ++index == arguments.Length))
             {
                 throw new FormatException($"Argument '{name}' is unknown or has no value.");
@@ -98,6 +102,7 @@ internal sealed record SupervisorOptions(
                 Protocol = ParseVersion(values, "--protocol"),
                 Rules = ParseVersion(values, "--rules"),
                 IsIdle = values.Contains("--idle"),
+                KeepsWal = values.Contains("--keep-wal"),
                 Roots = [.. values["--files"].Select(ParseRoot)],
                 Excludes = [.. values["--exclude"]],
                 Replicated = [.. values["--replicated"]],

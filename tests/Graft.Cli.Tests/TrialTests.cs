@@ -19,7 +19,7 @@ public sealed class TrialTests : IDisposable
     [Fact]
     public void Each_node_gets_a_free_loopback_port_and_the_applications_options()
     {
-        TrialPlan plan = Read("--database", "data/a.db", "--listen", ":8000=8001", "--health", "/up");
+        TrialPlan plan = Read("--database", "data/a.db", "--listen", ":8000=8001", "--health", "/up", "--keep-wal");
         NodeAddress[] cluster = [new("127.0.0.1", 1), new("127.0.0.1", 2), new("127.0.0.1", 3)];
 
         string[] arguments = plan.ArgumentsOf(1, "n2", "d2", cluster, static text => text);
@@ -33,6 +33,7 @@ public sealed class TrialTests : IDisposable
         Assert.Equal("127.0.0.1:8003=8001", Assert.Single(start.Unchanged!.Doors).Rule.ToString());
         Assert.Equal("data/a.db", Assert.Single(start.Unchanged.Databases).Path);
         Assert.Equal("http://127.0.0.1:8001/up", start.Unchanged.Health!.Url.AbsoluteUri);
+        Assert.True(start.Unchanged.KeepsWal);
         Assert.Equal(["serve", "--trial"], start.Unchanged.Command);
     }
 

@@ -32,7 +32,7 @@ internal sealed class TrialPlan
     ];
 
     private readonly OptionResult[] _typed;
-    private readonly IReadOnlyList<string> _command;
+    private readonly ProgramOptions _program;
     private readonly ExcludePatterns _excludes;
     private readonly string[] _databases;
     private readonly ProgramRoot[] _roots;
@@ -45,7 +45,7 @@ internal sealed class TrialPlan
     /// <exception cref="FailureException">The command line can't be used for a trial.</exception>
     internal TrialPlan(ParseResult typed, ProgramOptions program, string source, Func<IPEndPoint, bool> isFree)
     {
-        (_command, Source) = (program.Command, PhysicalPath.Resolve(source));
+        (_program, Source) = (program, PhysicalPath.Resolve(source));
         _typed =
         [
             .. typed
@@ -53,7 +53,7 @@ internal sealed class TrialPlan
                 .OfType<OptionResult>()
                 .Where(static each => !each.Implicit && each.Option.Name != Flag),
         ];
-        string[] allowed = [.. PassedOptions, .. ListenOptions, "--no-input"];
+        string[] allowed = [.. PassedOptions, .. ListenOptions, "--keep-wal", "--no-input"];
         if (_typed.FirstOrDefault(each => !allowed.Contains(each.Option.Name, StringComparer.Ordinal)) is { } other)
         {
             throw Failure.Usage($"{other.Option.Name} can't be used with {Flag}, which sets up its own local cluster");
@@ -152,8 +152,9 @@ internal sealed class TrialPlan
             .. ValuesOf("--log-level").Any() ? Array.Empty<string>() : ["--log-level", "warn"],
             .. PassedOptions.SelectMany(option => ValuesOf(option).Select(value => $"{option}={value}")),
             .. _listeners.SelectMany(listener => (string[])[listener.Option, listener.Rules[node].ToString()]),
+            .. _program.KeepsWal ? ["--keep-wal"] : Array.Empty<string>(),
             "--",
-            .. _command.Select(relocate),
+            .. _program.Command.Select(relocate),
         ];
 
     private string Resolve(string option, string path)

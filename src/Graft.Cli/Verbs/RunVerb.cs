@@ -37,6 +37,13 @@ internal static class RunVerb
         HelpName = "file",
     };
 
+    private static readonly Option<bool> KeepWal = new("--keep-wal")
+    {
+        Description =
+            "Keep each database's WAL open, which speeds up an application that connects for each request. Prevents "
+            + "exclusive locking and leaving WAL mode",
+    };
+
     private static readonly Option<string?> RunAs = new(RunAsUser.Flag)
     {
         Description = "When started as root, run the node and the application as this user",
@@ -124,7 +131,7 @@ internal static class RunVerb
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
-        foreach (Option option in (Option[])[Health, HealthGrace, Trial, RunAs, .. StartVerb.OptionsOfNodes])
+        foreach (Option option in (Option[])[Health, HealthGrace, KeepWal, Trial, RunAs, .. StartVerb.OptionsOfNodes])
         {
             verb.Options.Add(option);
         }
@@ -188,6 +195,7 @@ internal static class RunVerb
             Roots = roots,
             Excludes = excludes,
             Databases = RunPaths.ReadDatabases(run.Typed.GetValue(Database) ?? [], roots, excludes),
+            KeepsWal = run.Typed.GetValue(KeepWal),
             Doors =
             [
                 .. ReadListeners(run, Listen, ForwardMode.Http),

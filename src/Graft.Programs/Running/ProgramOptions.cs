@@ -14,6 +14,9 @@ internal sealed record ProgramOptions
     /// <summary>The application's SQLite files.</summary>
     internal required IReadOnlyList<ProgramDatabase> Databases { get; init; }
 
+    /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
+    internal bool KeepsWal { get; init; }
+
     /// <summary>The replicated directories.</summary>
     internal IReadOnlyList<ProgramRoot> Roots { get; init; } = [];
 

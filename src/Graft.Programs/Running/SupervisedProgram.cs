@@ -226,6 +226,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 .. _options.Databases.SelectMany(database => (string[])["--database", database.Path]),
                 .. _options.Roots.SelectMany(static root => (string[])["--files", $"{root.Name}={root.Path}"]),
                 .. _options.Excludes.SelectMany(static pattern => (string[])["--exclude", pattern]),
+                .. _options.KeepsWal ? ["--keep-wal"] : (string[])[],
                 _options.Command.Count > 0 ? "--" : "--idle",
                 .. _options.Command,
             ];

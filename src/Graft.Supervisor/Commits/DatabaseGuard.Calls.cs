@@ -540,7 +540,7 @@ internal sealed partial class DatabaseGuard
         bool hasIndex = _files.Refresh(FileRole.Shared);
         if (!_files.IsWalOpen)
         {
-            _ = hasIndex ? _files.Delete(FileRole.Shared) : 0;
+            _ = hasIndex && !(_settings.KeepsIndex && call.Role == FileRole.Wal) ? _files.Delete(FileRole.Shared) : 0;
             CompleteWalReset(call, _files.Refresh(FileRole.Wal) ? _files.Delete(FileRole.Wal) : 0, 0);
         }
         else if (!_wal.IsIndexLive && _files.FindLock(SqliteLock.Readers) == LockKind.None && IsCheckpointed())

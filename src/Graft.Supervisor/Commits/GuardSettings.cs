@@ -7,4 +7,14 @@ namespace Graft.Supervisor;
 /// <param name="IsOldNode">
 /// Whether the node speaks protocol 1, which has neither audits nor changes of the page size.
 /// </param>
-internal sealed record GuardSettings(byte Position, byte[] Name, bool IsReplicated, bool IsOldNode = false);
+/// <param name="KeepsIndex">
+/// Whether the index file stays when SQLite deletes the WAL. With <c>--keep-wal</c>, the supervisor locks that file
+/// before the next connection has opened it.
+/// </param>
+internal sealed record GuardSettings(
+    byte Position,
+    byte[] Name,
+    bool IsReplicated,
+    bool IsOldNode = false,
+    bool KeepsIndex = false
+);

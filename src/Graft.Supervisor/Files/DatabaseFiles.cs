@@ -52,7 +52,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     /// </summary>
     internal bool IsReadOnly { get; init; }
 
+    /// <summary>The connection that keeps the WAL open, or null. This object disposes of it.</summary>
+    internal IdleConnection? Idle { get; init; }
+
     internal FileIdentity Main => _identities[(int)FileRole.Main];
+
+    internal FileIdentity Index => _identities[(int)FileRole.Shared];
 
     /// <summary>Whether another process holds a lock that only SQLite would take.</summary>
     internal bool IsLockedBySqlite =>
@@ -60,6 +65,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     public void Dispose()
     {
+        Idle?.Dispose();
         foreach (FileRole role in Enum.GetValues<FileRole>())
         {
             Bind(role, -1);
@@ -97,6 +103,11 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     public void Open(in HeldCall call)
     {
+        if (call.Role == FileRole.Wal)
+        {
+            Idle?.TryOpen(this);
+        }
+
         if (!_calls.TryOpenWatched(call, _paths[(int)call.Role].AsSpan(..^1), out FileIdentity file))
         {
             return;
@@ -203,8 +214,12 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     public bool TryLock(SqliteLock range)
     {
-        ByteRange wanted = Describe(range, LockKind.Write);
-        if (Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted)) == 0)
+        if (range == SqliteLock.Database)
+        {
+            Idle?.Close();
+        }
+
+        if (TrySetLock(range, LockKind.Write))
         {
             return true;
         }
@@ -214,10 +229,13 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         return range == SqliteLock.Database && Linux.Error == BadDescriptor && FindLock(range) == LockKind.None;
     }
 
-    public void Unlock(SqliteLock range)
+    public void Unlock(SqliteLock range) => TrySetLock(range, LockKind.None);
+
+    /// <summary>Acquires, converts or releases a lock without waiting.</summary>
+    internal bool TrySetLock(SqliteLock range, LockKind kind)
     {
-        ByteRange wanted = Describe(range, LockKind.None);
-        Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted));
+        ByteRange wanted = Describe(range, kind);
+        return Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted)) == 0;
     }
 
     /// <summary>Returns whether the main file starts like a SQLite database.</summary>

@@ -6,10 +6,12 @@ namespace Graft.Supervisor;
 /// <param name="Protocol">The version of the protocol with the node.</param>
 /// <param name="Rules">The version of the page group's rules.</param>
 /// <param name="IsWhole">In protocol 1, whether the cluster lacks the named databases.</param>
+/// <param name="KeepsWal">Whether each database in WAL mode gets an <see cref="IdleConnection"/>.</param>
 internal sealed record GuardOptions(
     IReadOnlyList<string> Databases,
     IReadOnlyList<string> Replicated,
     int Protocol,
     int Rules,
-    bool IsWhole
+    bool IsWhole,
+    bool KeepsWal = false
 );

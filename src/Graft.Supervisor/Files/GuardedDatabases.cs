@@ -34,6 +34,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private readonly RunRoots _roots;
     private readonly Func<FileIdentity, int> _countOpen;
     private readonly bool _isOldNode;
+    private readonly bool _keepsWal;
 
     // By position. The named databases come first, and keep their positions while they are ordinary files.
     private readonly List<DatabasePath?> _databases = [];
@@ -62,7 +63,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     )
     {
         (_calls, _node, _roots, _countOpen) = (calls, node, roots, countOpen);
-        (_isOldNode, _rules) = (options.Protocol == 1, options.Rules);
+        (_isOldNode, _rules, _keepsWal) = (options.Protocol == 1, options.Rules, options.KeepsWal);
         var replicated = options
             .Replicated.Select(static path => PhysicalPath.Resolve(path))
             .ToHashSet(StringComparer.Ordinal);
@@ -266,6 +267,8 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
                 PromoteIfComplete(named, mustBeStable: false);
             }
 
+            // A killed writer may have left the WAL index half updated, and no process remains to rebuild it.
+            _databases[position]?.Files?.Idle?.Close();
             _databases[position]?.Guard?.Poll(Now);
         }
     }
@@ -274,9 +277,12 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
     public bool IsPromoted(int database) => database != Unguarded;
 
-    public bool IsInUse(int database) =>
-        _databases[database]!.Files!.IsLockedBySqlite
-        || _databases[database]!.Guard is { HasHotJournal: true, AwaitsFirstRollback: false };
+    public bool IsInUse(int database)
+    {
+        DatabasePath found = _databases[database]!;
+        return (found.Files!.Idle?.HasOthers ?? found.Files.IsLockedBySqlite)
+            || found.Guard is { HasHotJournal: true, AwaitsFirstRollback: false };
+    }
 
     public string PathOf(int database) => (database == Unguarded ? _found : _databases[database])!.ToString();
 
@@ -385,6 +391,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         var files = new DatabaseFiles(database.Real, _calls)
         {
+            Idle = _keepsWal ? new IdleConnection(new DatabaseFiles(database.Real, _calls)) : null,
             Rebound = (role, old, now) =>
             {
                 _files.TryRemove(old, out _);
@@ -408,7 +415,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
         }
 
         _databases[database.Position] = database;
-        var settings = new GuardSettings((byte)database.Position, database.Name, isReplicated, _isOldNode);
+        var settings = new GuardSettings((byte)database.Position, database.Name, isReplicated, _isOldNode, _keepsWal);
         (database.Files, database.Guard) = (files, new DatabaseGuard(settings, files, _calls, _node));
         database.PollAt = 0;
         database.Guard.SetMajority(_hasMajority);
