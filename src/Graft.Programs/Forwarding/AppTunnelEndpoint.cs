@@ -1,7 +1,5 @@
-using System.Buffers;
 using System.Collections.Frozen;
 using System.Globalization;
-using System.IO.Pipelines;
 using Graft.Network;
 using Graft.Server;
 using Microsoft.AspNetCore.Http;
@@ -17,6 +15,9 @@ namespace Graft.Programs;
 /// <param name="ports">The application's ports that other machines may reach.</param>
 internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports)
 {
+    // Smaller than the default, because an idle tunnel keeps its buffer.
+    private const int InputBufferBytes = 16 << 10;
+
     /// <summary>Upgrades the connection with status 101 and tunnels the traffic to the application.</summary>
     internal async Task ServeAsync(RequestContext exchange)
     {
@@ -79,10 +80,9 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
         }
 
         Stream upgraded = await upgrade.UpgradeAsync();
-        await using Stream caller = isFramed ? new ChunkedStream(upgraded) : upgraded;
         try
         {
-            await JoinAsync(caller, program, exchange.Aborted);
+            await JoinAsync(upgraded, isFramed, program, exchange.Aborted);
         }
         catch (Exception exception)
             when (exception is IOException or ObjectDisposedException or OperationCanceledException)
@@ -93,16 +93,17 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
     }
 
     // Copies in both directions until the application's output ends.
-    private static async Task JoinAsync(Stream caller, ProgramStream program, CancellationToken aborted)
+    private static async Task JoinAsync(Stream caller, bool isFramed, ProgramStream program, CancellationToken aborted)
     {
+        await using var chunks = new ChunkedStream(caller) { ReadsChunks = true };
         using var finished = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         Task sending = ForwardInputAsync();
         try
         {
-            await program.CopyToAsync(caller, finished.Token);
-            if (caller is ChunkedStream framed)
+            await program.CopyToAsync(isFramed ? chunks : caller, finished.Token);
+            if (isFramed)
             {
-                await framed.EndAsync();
+                await chunks.EndAsync();
             }
         }
         finally
@@ -115,60 +116,20 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
         {
             try
             {
-                await CopyChunksAsync(PipeReader.Create(caller), program, finished.Token);
+                await chunks.CopyToAsync(program, InputBufferBytes, finished.Token);
+                await program.EndAsync();
+
+                // Keep reading only to detect that the caller disconnects.
+                await caller.CopyToAsync(Stream.Null, finished.Token);
             }
             catch (Exception exception)
                 when (exception is IOException or ObjectDisposedException or OperationCanceledException)
             {
                 // The caller or the application has disconnected, or the response is complete. Remaining data is not
                 // needed.
-                program.Abort();
             }
+
+            program.Abort();
         }
-    }
-
-    private static async Task CopyChunksAsync(PipeReader chunks, ProgramStream program, CancellationToken cancellation)
-    {
-        long left = 0;
-        while (true)
-        {
-            ReadResult read = await chunks.ReadAsync(cancellation);
-            ReadOnlySequence<byte> buffer = read.Buffer;
-            while (buffer.Length >= (left > 0 ? 1 : ChunkedStream.HeadBytes))
-            {
-                if (left == 0)
-                {
-                    left = ReadHead(buffer);
-                    buffer = buffer.Slice(ChunkedStream.HeadBytes);
-                    if (left == 0)
-                    {
-                        // End of input. Keep reading only to detect that the caller disconnects.
-                        await program.EndAsync();
-                        continue;
-                    }
-                }
-
-                ReadOnlySequence<byte> part = buffer.Slice(0, Math.Min(left, buffer.Length));
-                foreach (ReadOnlyMemory<byte> segment in part)
-                {
-                    await program.WriteAsync(segment, cancellation);
-                }
-
-                left -= part.Length;
-                buffer = buffer.Slice(part.End);
-            }
-
-            chunks.AdvanceTo(buffer.Start, buffer.End);
-            if (read.IsCompleted)
-            {
-                throw new IOException("The client disconnected.");
-            }
-        }
-    }
-
-    private static uint ReadHead(ReadOnlySequence<byte> buffer)
-    {
-        var reader = new SequenceReader<byte>(buffer);
-        return reader.TryReadLittleEndian(out int length) ? (uint)length : 0;
     }
 }

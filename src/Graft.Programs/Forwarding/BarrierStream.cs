@@ -12,7 +12,7 @@ namespace Graft.Programs;
 /// <param name="inner">The connection, which is disposed with this stream. Requests must not be pipelined.</param>
 /// <param name="barrier">The run's barrier.</param>
 /// <param name="time">The clock.</param>
-internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProvider time) : SequentialStream
+internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProvider time) : DelegatingStream(inner)
 {
     // The HTTP client reads small chunks 4 KiB at a time, and each wait costs at least a round trip to the supervisor.
     private const int BufferBytes = 64 << 10;
@@ -24,10 +24,6 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
     // The bytes that have passed the barrier, in a rented array.
     private ArraySegment<byte> _released;
 
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
     /// <summary>Called at the end of each response, with its total wait and whether it was discarded.</summary>
     internal Action<TimeSpan, bool>? ResponseEnded { get; init; }
 
@@ -37,12 +33,12 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
         {
             if (buffer.IsEmpty)
             {
-                return await inner.ReadAsync(buffer, cancellationToken);
+                return await Inner.ReadAsync(buffer, cancellationToken);
             }
 
             // After a failure, the array is left to the garbage collector.
             byte[] rented = ArrayPool<byte>.Shared.Rent(Math.Max(BufferBytes, buffer.Length));
-            var received = new ArraySegment<byte>(rented, 0, await inner.ReadAsync(rented, cancellationToken));
+            var received = new ArraySegment<byte>(rented, 0, await Inner.ReadAsync(rented, cancellationToken));
             await HoldAsync(received, cancellationToken);
             _released = received;
         }
@@ -62,21 +58,7 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         _hasRequest = true;
-        return inner.WriteAsync(buffer, cancellationToken);
-    }
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
-
-    public override void Flush() => inner.Flush();
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-        {
-            inner.Dispose();
-        }
-
-        base.Dispose(disposing);
+        return Inner.WriteAsync(buffer, cancellationToken);
     }
 
     private async ValueTask HoldAsync(ReadOnlyMemory<byte> received, CancellationToken cancellation)

@@ -12,20 +12,15 @@ namespace Graft.Programs;
 /// </remarks>
 /// <param name="connection">The connection, which is disposed with this stream.</param>
 /// <param name="owner">The connection's owner, which is also disposed with this stream.</param>
-internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null) : SequentialStream
+internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null) : DelegatingStream(connection)
 {
-    internal const int HeadBytes = sizeof(uint);
-
+    private const int HeadBytes = sizeof(uint);
     private const int ChunkBytesMax = 64 * 1024;
 
     private readonly byte[] _head = new byte[HeadBytes];
     private uint _unread;
     private bool _hasOutput;
     private bool _hasEnded;
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
 
     /// <summary>
     /// Whether the other node also sends chunks. Without them, an abort or a crash of that node can look like the end
@@ -34,7 +29,7 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
     internal bool ReadsChunks { get; init; }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        ReadsChunks ? ReadChunkAsync(buffer, cancellationToken) : connection.ReadAsync(buffer, cancellationToken);
+        ReadsChunks ? ReadChunkAsync(buffer, cancellationToken) : Inner.ReadAsync(buffer, cancellationToken);
 
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer,
@@ -52,26 +47,20 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
     /// <summary>Signals the end of input.</summary>
     internal ValueTask EndAsync() => WriteChunkAsync(default, CancellationToken.None);
 
-    public override Task FlushAsync(CancellationToken cancellationToken) => connection.FlushAsync(cancellationToken);
-
-    public override void Flush() => connection.Flush();
-
     protected override void Dispose(bool disposing)
     {
+        base.Dispose(disposing);
         if (disposing)
         {
-            connection.Dispose();
             owner?.Dispose();
         }
-
-        base.Dispose(disposing);
     }
 
     private async ValueTask<int> ReadChunkAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
         if (_unread == 0 && !_hasEnded)
         {
-            int length = await connection.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellation);
+            int length = await Inner.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellation);
             _unread =
                 length == HeadBytes
                     ? BinaryPrimitives.ReadUInt32LittleEndian(_head)
@@ -84,7 +73,7 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
             return 0;
         }
 
-        int count = await connection.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellation);
+        int count = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellation);
         _unread -= (uint)count;
         _hasOutput |= count > 0;
         return count > 0 || buffer.IsEmpty ? count : throw new TunnelAbortedException(_hasOutput);
@@ -98,8 +87,8 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
         {
             BinaryPrimitives.WriteUInt32LittleEndian(chunk, (uint)bytes.Length);
             bytes.CopyTo(chunk.AsMemory(HeadBytes));
-            await connection.WriteAsync(chunk.AsMemory(0, HeadBytes + bytes.Length), cancellation);
-            await connection.FlushAsync(cancellation);
+            await Inner.WriteAsync(chunk.AsMemory(0, HeadBytes + bytes.Length), cancellation);
+            await Inner.FlushAsync(cancellation);
         }
         finally
         {

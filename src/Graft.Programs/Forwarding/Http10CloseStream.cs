@@ -7,17 +7,13 @@ namespace Graft.Programs;
 /// request on that connection, and the request would fail.
 /// </remarks>
 /// <param name="inner">The connection to the application, which is disposed with this stream.</param>
-internal sealed class Http10CloseStream(Stream inner) : SequentialStream
+internal sealed class Http10CloseStream(Stream inner) : DelegatingStream(inner)
 {
     // The number of bytes of the status line that have been read, or null once nothing remains to be inserted.
     private int? _seen = 0;
 
     // The header and the bytes that followed the status line, until the reader has taken them.
     private ReadOnlyMemory<byte> _pending;
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
 
     private static ReadOnlySpan<byte> Version => "HTTP/1.0 "u8;
 
@@ -26,7 +22,7 @@ internal sealed class Http10CloseStream(Stream inner) : SequentialStream
         if (_pending.IsEmpty)
         {
             return _seen is null
-                ? inner.ReadAsync(buffer, cancellationToken)
+                ? Inner.ReadAsync(buffer, cancellationToken)
                 : ReadStatusLineAsync(buffer, cancellationToken);
         }
 
@@ -36,26 +32,9 @@ internal sealed class Http10CloseStream(Stream inner) : SequentialStream
         return ValueTask.FromResult(count);
     }
 
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        inner.WriteAsync(buffer, cancellationToken);
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
-
-    public override void Flush() => inner.Flush();
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-        {
-            inner.Dispose();
-        }
-
-        base.Dispose(disposing);
-    }
-
     private async ValueTask<int> ReadStatusLineAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        int count = await inner.ReadAsync(buffer, cancellation);
+        int count = await Inner.ReadAsync(buffer, cancellation);
         for (int i = 0; i < count && _seen is { } seen; i++)
         {
             byte next = buffer.Span[i];
