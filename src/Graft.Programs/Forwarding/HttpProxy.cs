@@ -93,6 +93,10 @@ internal sealed class HttpProxy : IAsyncDisposable
                     ConnectTimeout = Timeout.InfiniteTimeSpan,
                     PooledConnectionIdleTimeout = IdleMax,
                     PooledConnectionLifetime = reuses ? Timeout.InfiniteTimeSpan : TimeSpan.Zero,
+
+                    // With a lifetime of zero and no limit, HttpConnectionPoolManager runs no cleanup timer, so a
+                    // connection that is established after its request was canceled would stay open forever.
+                    MaxConnectionsPerServer = int.MaxValue - 1,
                     MaxResponseHeadersLength = HeadKilobytesMax,
                     AllowAutoRedirect = false,
                     AutomaticDecompression = DecompressionMethods.None,

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Graft.Testing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -273,6 +274,28 @@ public sealed class HttpProxyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_connection_is_closed_if_its_upload_was_abandoned_while_the_application_started()
+    {
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start();
+        var locator = new LateLocator(_place.Place);
+        string proxy = await OpenAsync(((IPEndPoint)program.LocalEndpoint).Port, new ManualTimeoutClock(), locator);
+
+        using (var client = new TcpClient())
+        {
+            await client.ConnectAsync(IPAddress.Loopback, new Uri(proxy).Port, Cancellation);
+            byte[] head = [.. "POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"u8];
+            await client.GetStream().WriteAsync(head, Cancellation);
+            await locator.Connecting.Task.WaitAsync(HangLimit.Duration, Cancellation);
+        }
+
+        using TcpClient served = await program.AcceptTcpClientAsync(Cancellation);
+        Task<int> read = served.GetStream().ReadAsync(new byte[1], Cancellation).AsTask();
+        Assert.Equal(0, await read.WaitAsync(HangLimit.Duration, Cancellation));
+    }
+
+    [Fact]
     public async Task A_truncated_response_does_not_look_complete()
     {
         string door = await OpenAsync(static async context =>
@@ -309,19 +332,38 @@ public sealed class HttpProxyTests : IAsyncLifetime
         return await OpenAsync(program.Port, time);
     }
 
-    private async Task<string> OpenAsync(int programPort, TimeProvider? time = null)
+    private async Task<string> OpenAsync(int programPort, TimeProvider? time = null, IAppLocator? locator = null)
     {
         AppProxy door = await AppProxy.OpenAsync(
             new ListenRule(IPAddress.Loopback, 0, programPort),
             ForwardMode.Http,
             TrustedProxies.None,
-            _place.Place,
+            locator ?? _place.Place,
             logger: null,
             time ?? TimeProvider.System,
             Cancellation
         );
         _parts.Add(door);
         return $"http://127.0.0.1:{door.Port}";
+    }
+
+    // Connects only after HttpClient has canceled the attempt, which shows that no request is waiting for it.
+    private sealed class LateLocator(IAppLocator inner) : IAppLocator
+    {
+        public string LastError => inner.LastError;
+
+        public bool HasFiles => inner.HasFiles;
+
+        internal TaskCompletionSource Connecting { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public async ValueTask<ProgramStream> ConnectAsync(AppTarget target, CancellationToken cancellation)
+        {
+            Connecting.SetResult();
+            await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return await inner.ConnectAsync(target, CancellationToken.None);
+        }
+
+        public void Refresh() => inner.Refresh();
     }
 
     private sealed class SentInParts(Func<Stream, Task> send) : HttpContent
