@@ -281,7 +281,7 @@ internal sealed partial class GuardedDatabases
         if (
             files is not null
             && DatabaseHeader.Read(files).IsComplete
-            && !(mustBeStable && IsSidecarBeingCopied(named))
+            && !IsSidecarBeingCopied(named)
             && TryPromote(named)
         )
         {

@@ -52,6 +52,20 @@ public sealed class SlowReplacementTests : IDisposable
         node.WaitFor(() => node.Copies[0].Exists);
     }
 
+    [Theory]
+    [InlineData("app.db-journal")]
+    [InlineData("app.db-wal")]
+    public void The_exit_of_a_command_does_not_send_a_database_whose_sidecar_is_being_copied(string sidecar)
+    {
+        using NodeDouble node = _folder.Start("sh", "-c", $"exec 3> {sidecar}; cp template.db app.db; echo ready; cat");
+        node.WaitFor(() => node.Output == "ready\n");
+
+        using var command = new TypedLine(node, _folder.Folder, "$GRAFT true");
+
+        Assert.Equal((1, false), (command.WaitForExitCode(), node.Copies[0].Exists));
+        Assert.Contains("is not a complete SQLite database", command.ReadAll().Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_command_succeeds_if_a_hot_journal_has_disappeared_since_the_last_poll()
     {
