@@ -6,7 +6,21 @@ if (args is not ["exec", var node, "--", ..])
 {
     // The tests expect an orderly shutdown, even if a process stalls for longer than the default timeouts.
     const int Milliseconds = 120_000;
-    return SupervisorCommand.Run(args, new ShutdownTimeouts(Milliseconds, Milliseconds, Milliseconds));
+    const string SignalAfterRun = "--signal-after-run";
+    int exitCode = SupervisorCommand.Run(
+        Array.FindAll(args, static argument => argument != SignalAfterRun),
+        new ShutdownTimeouts(Milliseconds, Milliseconds, Milliseconds)
+    );
+    if (args.Contains(SignalAfterRun, StringComparer.Ordinal))
+    {
+        // Without a handler, SIGUSR1 ends the process before kill returns. Skip the runtime's shutdown, which would
+        // race with the handler.
+        const int User1 = 10;
+        Linux.Call(SystemCall.Kill, Environment.ProcessId, User1);
+        Linux.Call(SystemCall.Exit, exitCode);
+    }
+
+    return exitCode;
 }
 
 using var call = new ExecCall(node);

@@ -50,6 +50,16 @@ public sealed class SignalTests : IDisposable
     }
 
     [Fact]
+    public void A_signal_after_the_application_has_exited_does_not_kill_the_supervisor()
+    {
+        _folder.Options = ["--signal-after-run"];
+
+        using NodeDouble node = _folder.Start("sh", "-c", "exit 7");
+
+        Assert.Equal(7, node.WaitForExit());
+    }
+
+    [Fact]
     public void A_signal_still_interrupts_a_call_that_really_blocks()
     {
         using NodeDouble node = _folder.Start(
