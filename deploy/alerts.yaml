@@ -96,7 +96,7 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "A webhook has stopped, is lagging or keeps failing: run graft webhook list" }
 
-      # The next five rules apply only to graft run. A repair or a restore counts as an outage only after 15 minutes.
+      # The next six rules apply only to graft run. A repair or a restore counts as an outage only after 15 minutes.
       - alert: GraftApplicationDown
         expr: max by (job) (graft_program_up + graft_program_maintenance) == 0
         for: 1m
@@ -119,6 +119,13 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} can't replicate the application's files: run graft doctor" }
+
+      # A failover can discard the responses in progress. One such burst leaves the range before the rule fires.
+      - alert: GraftApplicationResponsesDiscarded
+        expr: increase(graft_program_response_failures_total[10m]) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} keeps discarding responses because it can't replicate the application's files: run graft doctor" }
 
       - alert: GraftApplicationFilesSetAside
         expr: graft_program_files_set_aside > 0
