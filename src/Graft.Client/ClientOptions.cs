@@ -28,7 +28,8 @@ public sealed record ClientOptions
 
     /// <summary>
     /// Gets how long the client waits for one node before trying another. Must be positive and at most one day. A read
-    /// waits for the longer of this timeout and half of the call's remaining time.
+    /// waits for the longer of this timeout and half of the call's remaining time, and then keeps running on that node
+    /// while the client tries the next one.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

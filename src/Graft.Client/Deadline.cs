@@ -5,6 +5,9 @@ internal readonly struct Deadline(TimeProvider time, TimeSpan allowed)
 {
     private readonly long _began = time.GetTimestamp();
 
+    /// <summary>The call's timeout.</summary>
+    internal TimeSpan Allowed => allowed;
+
     /// <summary>The remaining time, which is never negative.</summary>
     internal TimeSpan Left
     {

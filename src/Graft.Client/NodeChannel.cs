@@ -126,6 +126,15 @@ internal sealed class NodeChannel : IAsyncDisposable
         CancellationToken cancellation
     ) => _line.CallAsync(method, group, body, timeout, hops: 0, cancellation);
 
+    /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
+    internal ValueTask<CallReply> ReadAsync(
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        TimeSpan extension,
+        CancellationToken cancellation
+    ) => _line.CallWithExtensionAsync(CallMethod.Read, group, body, timeout, extension, hops: 0, cancellation);
+
     public ValueTask DisposeAsync() => _line.DisposeAsync();
 
     private async Task<CallConnection> OpenAsync()

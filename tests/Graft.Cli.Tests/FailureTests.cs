@@ -79,6 +79,38 @@ public sealed class FailureTests
         Assert.Contains(failure.Hints, hint => hint.Contains("--consistency stale", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(ReadConsistencyKind.Linearizable, true, 1, 2, 3)]
+    [InlineData(ReadConsistencyKind.Linearizable, true, 1, 2)]
+    [InlineData(ReadConsistencyKind.Linearizable, false, 2, 3)]
+    [InlineData(ReadConsistencyKind.Linearizable, false, 1)]
+    [InlineData(ReadConsistencyKind.Local, true, 2)]
+    [InlineData(null, true, 1, 2, 3)]
+    public void An_unfinished_read_is_a_timeout_unless_it_needs_a_leader_and_has_none(
+        ReadConsistencyKind? level,
+        bool isTimeout,
+        params int[] up
+    )
+    {
+        var thrown = new ReadFailedException(RejectReason.TimedOut, "Timed out.") { UnfinishedLevel = level };
+
+        Failure failure = Map(thrown, CallKind.Read, LedByFirst(up));
+
+        Assert.Equal(isTimeout ? FailureCode.Error : FailureCode.NoQuorum, failure.Code);
+        Assert.Equal(isTimeout, failure.Facts[^1].Contains("increase --timeout", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_write_that_times_out_in_the_leaders_queue_is_not_reported_as_a_missing_leader()
+    {
+        var thrown = new RejectedException(RejectReason.TimedOut, "Timed out.");
+
+        Failure failure = Map(thrown, CallKind.Write, LedByFirst(1, 2, 3));
+
+        Assert.Equal("the leader did not accept the write in time", failure.Message);
+        Assert.Equal(Outcome.NotApplied, failure.Outcome);
+    }
+
     [Fact]
     public void The_advice_for_an_unreachable_cluster_depends_on_the_connection_errors()
     {
@@ -279,6 +311,12 @@ public sealed class FailureTests
             AnsiColor.Of("c2a  HEALTHY  1/1\n\nHEALTHY  leader")
         );
         Assert.Equal("\e[33m  warn  \e[0mn1 FAIL\n", AnsiColor.Of("  warn  n1 FAIL\n"));
+    }
+
+    private static LeaderlessView LedByFirst(params int[] up)
+    {
+        GroupInfo led = Seen with { Leader = new NodeId(1) };
+        return new(led, [.. Around(up).Members.Select(row => row.Answer is null ? row : row with { Answer = led })]);
     }
 
     private static LeaderlessView Around(params int[] up) =>

@@ -38,7 +38,7 @@ public sealed class CommandTests : IAsyncDisposable
     {
         await _nodes.StartAsync(1);
 
-        // A read's first attempt gets half of the timeout, and these 18 MB can take longer on a busy machine.
+        // These 18 MB can take longer than the default timeout on a busy machine.
         string[] peer = ["-c", _nodes.Addresses[0], "--timeout", "50s"];
         const string Rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 120000) ";
 

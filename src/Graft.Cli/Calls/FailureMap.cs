@@ -44,6 +44,29 @@ internal static class FailureMap
                 };
             case UnknownOutcomeException unknown:
                 return OfUnknown(unknown, kind, timeout, status);
+            case ReadFailedException { Reason: RejectReason.TimedOut } slow
+                when seen is not null && (slow.UnfinishedLevel == ReadConsistencyKind.Local || HasLeader(seen)):
+                return new Failure(FailureCode.Error, "the read did not finish in time")
+                {
+                    Facts =
+                    [
+                        NodeNames.In(Detail(slow), seen),
+                        "if the query is slow, increase --timeout or optimize the query",
+                    ],
+                    Outcome = unchanged,
+                    IsRetryable = true,
+                    Hints = [status],
+                };
+            case RejectedException { Reason: RejectReason.TimedOut } queued
+                when kind == CallKind.Write && seen is not null && HasLeader(seen):
+                // Scripts rely on this exit code to retry a write that had no effect.
+                return new Failure(FailureCode.NoQuorum, "the leader did not accept the write in time")
+                {
+                    Facts = [NodeNames.In(Detail(queued), seen), "retry the write, or increase --timeout"],
+                    Outcome = unchanged,
+                    IsRetryable = true,
+                    Hints = [status],
+                };
             case ReadFailedException failed when IsLeaderless(failed.Reason):
                 return Leaderless(Detail(failed), unchanged, seeds, seen, kind);
             case RejectedException { Reason: RejectReason.Unauthorized } refused:
@@ -227,6 +250,12 @@ internal static class FailureMap
                 kind == CallKind.Read ? hints.Add($"graft query --consistency stale -c {seeds.First} \"...\"") : hints,
         };
     }
+
+    // A follower may still name a leader that has failed, so require the leader's own response.
+    private static bool HasLeader(LeaderlessView seen) =>
+        seen.Members.Any(static row => row.Answer?.Leader == row.Member.Id)
+        && ClusterHealth.Of(seen) is var health
+        && health.Up >= health.Needed;
 
     private static bool IsLeaderless(RejectReason reason) =>
         reason

@@ -15,6 +15,13 @@ internal sealed class ShellTransaction : IAsyncDisposable
         "the node that holds the transaction is unreachable. Nothing was applied. Retry the transaction from BEGIN"
     );
 
+    private static readonly SqlFailure TimedOut = new(
+        SqlFailure.OfRequest,
+        TransactionConflictException.Code,
+        "the statement timed out. Nothing was applied. Retry the transaction from BEGIN, "
+            + "with a longer --timeout if the statement is slow"
+    );
+
     // The savepoint that makes a group of statements atomic.
     private const string Savepoint = "_graft_command";
 
@@ -110,11 +117,11 @@ internal sealed class ShellTransaction : IAsyncDisposable
         {
             return new SqlAnswer([], 0, rejection.Failure);
         }
-        catch (ReadFailedException)
+        catch (ReadFailedException failed)
         {
             // Only the original node holds the transaction. Another node may be the leader by now, but can only report
             // that the transaction is unknown.
-            return new SqlAnswer([], 0, NodeLost);
+            return new SqlAnswer([], 0, failed.UnfinishedLevel is null ? NodeLost : TimedOut);
         }
         finally
         {
@@ -181,11 +188,11 @@ internal sealed class ShellTransaction : IAsyncDisposable
         {
             return new SqlAnswer([], 0, rejection.Failure);
         }
-        catch (ReadFailedException)
+        catch (ReadFailedException failed)
         {
             // Fetching the transaction's changes from the node failed, so nothing was written.
             _ = _open!.DisposeAsync().AsTask();
-            return new SqlAnswer([], 0, NodeLost);
+            return new SqlAnswer([], 0, failed.UnfinishedLevel is null ? NodeLost : TimedOut);
         }
         finally
         {

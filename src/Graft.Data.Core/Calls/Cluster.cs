@@ -250,7 +250,7 @@ internal sealed class Cluster : IAsyncDisposable
 
     private static string? OrNull(string text) => text.Length > 0 ? text : null;
 
-    // The client gives one node half of the call's timeout and then restarts the query on another node. Each half must
+    // After half of the call's timeout, the client also starts the query on another node. Each half must
     // cover the query's full timeout, plus some time for the node to report that the query timed out.
     private static TimeSpan ForRead(TimeSpan timeout)
     {

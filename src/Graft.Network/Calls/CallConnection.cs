@@ -152,11 +152,27 @@ public sealed class CallConnection : IAsyncDisposable
     /// must be fast and not throw. The bytes are valid during the callback.
     /// </param>
     /// <param name="cancellation">Cancels the wait and notifies the server. Does not undo the call's effects.</param>
-    public async ValueTask<CallReply> CallAsync(
+    public ValueTask<CallReply> CallAsync(
         ushort method,
         GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
+        byte hops,
+        Action<ReadOnlyMemory<byte>>? onItem,
+        CancellationToken cancellation
+    ) => CallWithExtensionAsync(method, group, body, timeout, TimeSpan.Zero, hops, onItem, cancellation);
+
+    /// <summary>
+    /// Sends a request that keeps running for <paramref name="extension"/> after the call has timed out. The caller
+    /// gets a late response from <see cref="CallUnansweredException.KeepWaiting"/>, and so needs no timer or
+    /// cancellation source of its own for a call that completes in time.
+    /// </summary>
+    internal async ValueTask<CallReply> CallWithExtensionAsync(
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        TimeSpan extension,
         byte hops,
         Action<ReadOnlyMemory<byte>>? onItem,
         CancellationToken cancellation
@@ -173,16 +189,13 @@ public sealed class CallConnection : IAsyncDisposable
         }
 
         cancellation.ThrowIfCancellationRequested();
-        (ulong id, PendingCall call) = Enqueue(method, group, body.Span, timeout, hops, onItem);
+        (ulong id, PendingCall call) = Enqueue(method, group, body.Span, timeout, extension, hops, onItem);
         if (!cancellation.CanBeCanceled)
         {
             return await call.Task;
         }
 
-        using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-            _ => Abandon(id, new OperationCanceledException(cancellation)),
-            null
-        );
+        using CancellationTokenRegistration cancelled = AbandonOnCancel(id, cancellation);
         return await call.Task;
     }
 
@@ -201,12 +214,13 @@ public sealed class CallConnection : IAsyncDisposable
         GroupId group,
         ReadOnlySpan<byte> body,
         TimeSpan timeout,
+        TimeSpan extension,
         byte hops,
         Action<ReadOnlyMemory<byte>>? onItem
     )
     {
         Span<byte> head = stackalloc byte[CallCodec.RequestHeadBytes];
-        CallCodec.WriteRequest(head, method, group, hops, timeout);
+        CallCodec.WriteRequest(head, method, group, hops, timeout + extension);
         lock (_gate)
         {
             if (_closeReason is not null)
@@ -223,7 +237,7 @@ public sealed class CallConnection : IAsyncDisposable
             }
 
             // Register under the same lock as the send, because the response may arrive before the next line runs.
-            var call = new PendingCall(position, timeout, _deadlines.After(timeout), onItem);
+            var call = new PendingCall(position, timeout, _deadlines.After(timeout), onItem) { Extension = extension };
             _pending.Add(id, call);
             _deadlines.Set(call.Deadline);
             return (id, call);
@@ -240,16 +254,46 @@ public sealed class CallConnection : IAsyncDisposable
 
         foreach ((ulong id, PendingCall call) in late)
         {
+            string message = $"{_address} did not respond within {call.Timeout.TotalSeconds:0.###} s.";
+            if (call.Extension > TimeSpan.Zero)
+            {
+                Extend(id, call, message);
+                continue;
+            }
+
             Abandon(
                 id,
-                Planted.TimeoutMeansNotSent
-                    ? new CallNotSentException("")
-                    : new CallUnansweredException(
-                        $"{_address} did not respond within {call.Timeout.TotalSeconds:0.###} s."
-                    )
+                Planted.TimeoutMeansNotSent ? new CallNotSentException("") : new CallUnansweredException(message)
             );
         }
     }
+
+    private void Extend(ulong id, PendingCall call, string message)
+    {
+        long deadline = call.Deadline + (long)(call.Extension.TotalSeconds * _time.TimestampFrequency);
+        var extended = new PendingCall(call.Position, call.Timeout + call.Extension, deadline, call.OnItem);
+        lock (_gate)
+        {
+            if (_pending.GetValueOrDefault(id) != call)
+            {
+                return;
+            }
+
+            _pending[id] = extended;
+            _deadlines.Set(deadline);
+        }
+
+        call.Fail(new CallUnansweredException(message) { KeepWaiting = WaitAsync });
+
+        async Task<CallReply> WaitAsync(CancellationToken cancellation)
+        {
+            using CancellationTokenRegistration cancelled = AbandonOnCancel(id, cancellation);
+            return await extended.Task;
+        }
+    }
+
+    private CancellationTokenRegistration AbandonOnCancel(ulong id, CancellationToken cancellation) =>
+        cancellation.UnsafeRegister(_ => Abandon(id, new OperationCanceledException(cancellation)), null);
 
     private void Abandon(ulong id, Exception exception)
     {

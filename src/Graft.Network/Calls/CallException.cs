@@ -26,4 +26,10 @@ public sealed class CallUnansweredException : CallException
 {
     internal CallUnansweredException(string message)
         : base(message) { }
+
+    /// <summary>
+    /// Waits for the response to a call that has an extension and is still running. Must be called once. Null if the
+    /// call was abandoned.
+    /// </summary>
+    internal Func<CancellationToken, Task<CallReply>>? KeepWaiting { get; init; }
 }

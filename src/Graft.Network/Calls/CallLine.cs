@@ -55,11 +55,22 @@ public sealed class CallLine : IAsyncDisposable
     /// <param name="timeout">The timeout for the whole call, including connecting.</param>
     /// <param name="hops">The number of times the request has been forwarded, including this time.</param>
     /// <param name="cancellation">Cancels the wait. Does not undo the call's effects.</param>
-    public async ValueTask<CallReply> CallAsync(
+    public ValueTask<CallReply> CallAsync(
         ushort method,
         GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
+        byte hops,
+        CancellationToken cancellation
+    ) => CallWithExtensionAsync(method, group, body, timeout, TimeSpan.Zero, hops, cancellation);
+
+    /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
+    internal async ValueTask<CallReply> CallWithExtensionAsync(
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        TimeSpan extension,
         byte hops,
         CancellationToken cancellation
     )
@@ -81,7 +92,16 @@ public sealed class CallLine : IAsyncDisposable
 
         TimeSpan left = timeout - _time.GetElapsedTime(began);
         return left > TimeSpan.Zero
-            ? await connection.CallAsync(method, group, body, left, hops, onItem: null, cancellation)
+            ? await connection.CallWithExtensionAsync(
+                method,
+                group,
+                body,
+                left,
+                extension,
+                hops,
+                onItem: null,
+                cancellation
+            )
             : throw new CallNotSentException($"The call timed out during the handshake with {_name}.");
     }
 

@@ -18,4 +18,7 @@ public readonly record struct CallReply(ushort Status, ReadOnlyMemory<byte> Body
     /// caller to retry. Server-side only; not transmitted.
     /// </summary>
     public bool ChangedNothing { get; init; }
+
+    /// <summary>Whether the handler left work running, which the server must cancel. Not sent to the caller.</summary>
+    internal bool CancelsWork { get; init; }
 }

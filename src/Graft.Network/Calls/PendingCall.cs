@@ -23,6 +23,9 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
 
     internal Action<ReadOnlyMemory<byte>>? OnItem { get; } = onItem;
 
+    /// <summary>How long the request keeps running after <see cref="Deadline"/>.</summary>
+    internal TimeSpan Extension { get; init; }
+
     internal ValueTask<CallReply> Task => new(this, _source.Version);
 
     /// <summary>Stores the response. Must be followed by one of the methods that resume the caller.</summary>

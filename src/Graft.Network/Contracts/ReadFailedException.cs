@@ -12,4 +12,10 @@ public sealed class ReadFailedException(RejectReason reason, string message) : G
     /// absent, the node is stopping, or the entry that the read had to see was lost.
     /// </summary>
     public RejectReason Reason { get; } = reason;
+
+    /// <summary>
+    /// The read's consistency level if a connected node had not finished the read when the client's timeout expired.
+    /// Otherwise null: <see cref="RejectReason.TimedOut"/> is also the reason when no node is reachable.
+    /// </summary>
+    internal ReadConsistencyKind? UnfinishedLevel { get; init; }
 }

@@ -160,6 +160,13 @@ internal sealed class CallServer
         try
         {
             reply = await _endpoint.Host.ServeAsync(request, call.Cancellation.Token);
+            if (reply.CancelsWork)
+            {
+                // Stop gathering inline work, because callbacks on the token may run application code.
+                InlineWork.End();
+                CancelQuietly(call);
+            }
+
             if (reply.Body.Length > WireLimits.CallBodyBytesMax)
             {
                 throw new InvalidOperationException(

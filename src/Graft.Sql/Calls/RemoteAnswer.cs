@@ -68,7 +68,7 @@ internal sealed class RemoteAnswer(
         {
             result = await query(call.Encode(), ReadConsistency.LocalAt(first.Node), cancellation);
         }
-        catch (ReadFailedException exception)
+        catch (ReadFailedException exception) when (exception.UnfinishedLevel is null)
         {
             throw new ReadFailedException(
                 RejectReason.TimedOut,

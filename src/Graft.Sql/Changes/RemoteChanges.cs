@@ -13,7 +13,7 @@ internal sealed class RemoteChanges(
     // A subscriber that is too slow for one copy is likely too slow for the next.
     private const int LostCopiesMax = 3;
 
-    // The client gives each node half of the remaining time. So three nodes can be tried with the full wait.
+    // The client tries the next node after half of the remaining time. So three nodes can be tried with the full wait.
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
 

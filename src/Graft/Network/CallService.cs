@@ -162,7 +162,11 @@ internal sealed class CallService(
         }
         catch (ReadFailedException failed)
         {
-            return Failure(ReplyStatus.NotRead, failed.Reason, failed.Message);
+            // A read can expire just before the call does, while the state machine is still running the query.
+            return Failure(ReplyStatus.NotRead, failed.Reason, failed.Message) with
+            {
+                CancelsWork = failed.Reason == RejectReason.TimedOut,
+            };
         }
     }
 
