@@ -51,4 +51,7 @@ internal interface IDatabaseFiles
     bool TryLock(SqliteLock range);
 
     void Unlock(SqliteLock range);
+
+    /// <summary>Releases the locks that <c>--keep-wal</c> holds, if any. A later open of the WAL takes them.</summary>
+    void CloseIdleConnection() { }
 }

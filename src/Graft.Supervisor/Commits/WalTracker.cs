@@ -43,6 +43,12 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
     internal bool Load()
     {
         bool isValid = wal.Load();
+        if (wal.Salt != _knownSalt)
+        {
+            // An outside process has changed the WAL. Our own locks must not keep the old WAL's index in use.
+            files.CloseIdleConnection();
+        }
+
         if (isValid && wal.Salt != _knownSalt)
         {
             _knownSalt = wal.IsIndexLive ? wal.Salt : _knownSalt;

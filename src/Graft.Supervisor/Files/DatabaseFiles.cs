@@ -216,7 +216,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     {
         if (range == SqliteLock.Database)
         {
-            Idle?.Close();
+            CloseIdleConnection();
         }
 
         if (TrySetLock(range, LockKind.Write))
@@ -230,6 +230,20 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     }
 
     public void Unlock(SqliteLock range) => TrySetLock(range, LockKind.None);
+
+    public void CloseIdleConnection() => Idle?.Close();
+
+    /// <summary>Changes a sidecar's owner and mode, as far as this process is allowed to.</summary>
+    internal void SetOwnership(FileRole role, FileOwnership ownership)
+    {
+        // A hard link could lead to an unrelated file.
+        if (Refresh(role) && _descriptors[(int)role] is int file && Linux.Examine(file).LinkCount == 1)
+        {
+            const uint Permissions = 0x1FF;
+            Linux.Call(SystemCall.FileOwner, file, (nint)ownership.User, (nint)ownership.Group);
+            Linux.Call(SystemCall.FileMode, file, (nint)(ownership.Mode & Permissions));
+        }
+    }
 
     /// <summary>Acquires, converts or releases a lock without waiting.</summary>
     internal bool TrySetLock(SqliteLock range, LockKind kind)

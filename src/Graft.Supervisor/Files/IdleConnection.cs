@@ -10,6 +10,7 @@ namespace Graft.Supervisor;
 internal sealed class IdleConnection(DatabaseFiles files) : IDisposable
 {
     private bool _isOpen;
+    private FileOwnership? _ownership;
 
     /// <summary>Whether another connection has locked the database, or null while this one is closed.</summary>
     internal bool? HasOthers => _isOpen ? files.IsLockedBySqlite : null;
@@ -20,6 +21,8 @@ internal sealed class IdleConnection(DatabaseFiles files) : IDisposable
     /// <param name="guarded">The guard's descriptors.</param>
     internal void TryOpen(DatabaseFiles guarded)
     {
+        FollowOwnership(guarded);
+
         // An outside process may have deleted the index that this object has locked.
         if (_isOpen && guarded.Refresh(FileRole.Shared) && guarded.Index == files.Index)
         {
@@ -33,7 +36,7 @@ internal sealed class IdleConnection(DatabaseFiles files) : IDisposable
             && files.IsLockedBySqlite
             && files.TrySetLock(SqliteLock.Database, LockKind.Read)
             && files.Refresh(FileRole.Shared)
-            && (files.FindLock(SqliteLock.Connections) == LockKind.Read || (!guarded.IsWalOpen && TryResetIndex()))
+            && (files.FindLock(SqliteLock.Connections) == LockKind.Read || TryResetIndex(guarded))
             && files.TrySetLock(SqliteLock.Connections, LockKind.Read);
         if (!_isOpen)
         {
@@ -50,6 +53,28 @@ internal sealed class IdleConnection(DatabaseFiles files) : IDisposable
     }
 
     // The first user of an index must discard its contents (unixLockSharedMemory in os_unix.c). The waiting process
-    // then rebuilds the index. A process that has the WAL open may have mapped the index without holding locks.
-    private bool TryResetIndex() => files.TryLock(SqliteLock.Connections) && files.Truncate(FileRole.Shared, 0) == 0;
+    // then rebuilds the index. If a WAL exists, leave both steps to SQLite: a process may have mapped the index without
+    // holding locks, and a reader that can't write to the index can recover the WAL only while no one has locked it.
+    private bool TryResetIndex(DatabaseFiles guarded) =>
+        !guarded.Refresh(FileRole.Wal)
+        && !guarded.IsWalLost
+        && files.TryLock(SqliteLock.Connections)
+        && files.Truncate(FileRole.Shared, 0) == 0;
+
+    // A script may create a database as root, and then give only the main file to the application's user.
+    private void FollowOwnership(DatabaseFiles guarded)
+    {
+        if (guarded.ReadStamp(out FileOwnership now).Identity != guarded.Main)
+        {
+            return;
+        }
+
+        if (_ownership is { } before && before != now)
+        {
+            guarded.SetOwnership(FileRole.Wal, now);
+            guarded.SetOwnership(FileRole.Shared, now);
+        }
+
+        _ownership = now;
+    }
 }

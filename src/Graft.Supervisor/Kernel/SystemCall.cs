@@ -46,6 +46,7 @@ internal enum SystemCall
     Unlink = 87,
     ReadLink = 89,
     FileMode = 91,
+    FileOwner = 93,
     LinkOwner = 94,
     Trace = 101,
     User = 107,

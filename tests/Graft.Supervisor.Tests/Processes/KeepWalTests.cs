@@ -122,6 +122,72 @@ public sealed class KeepWalTests : IDisposable
         Finish(node);
     }
 
+    [Theory]
+    [InlineData("rm app.db-wal")]
+    [InlineData(": > app.db-wal")]
+    public void The_database_stays_usable_when_an_outside_process_discards_a_checkpointed_WAL(string command)
+    {
+        using NodeDouble node = StartCheckpointed();
+
+        ChangeFromOutside(node, command);
+
+        Assert.Equal("[('needle',), (2,)]", node.Ask("insert into t values(2); select * from t"));
+        Finish(node);
+    }
+
+    [Fact]
+    public void A_WAL_from_another_database_is_foreign()
+    {
+        const string Replace = """
+            import os, sqlite3
+            c = sqlite3.connect("other.db")
+            c.executescript("pragma journal_mode=wal; create table t(a); insert into t values(7)")
+            os.rename("other.db-wal", "app.db-wal")
+            """;
+        using NodeDouble node = StartCheckpointed();
+
+        ChangeFromOutside(node, $"python3 -c '{Replace}'");
+
+        Assert.Contains("write-ahead log that the application didn't write", node.Failure, StringComparison.Ordinal);
+        node.WaitForExit();
+        Assert.Equal("[('needle',)]", _folder.QueryCopy("select * from t"));
+    }
+
+    [Fact]
+    public void A_reader_that_cannot_write_the_index_reads_the_WAL_of_a_dead_process()
+    {
+        const string Script = """
+            import os, sqlite3
+            if os.fork() == 0:
+                c = sqlite3.connect("app.db")
+                c.executescript("create table t(a); insert into t values(1)")
+                os._exit(0)
+            os.wait()
+            c = sqlite3.connect("file:app.db?mode=ro&readonly_shm=1", timeout=600, uri=True)
+            print(c.execute("select * from t").fetchall())
+            """;
+        using NodeDouble node = _folder.Start("python3", "-c", Script);
+
+        node.WaitForExit();
+
+        Assert.Equal(("", "[(1,)]\n"), (node.Errors, node.Output));
+    }
+
+    [Theory]
+    [InlineData("chown 4000 . app.db")]
+    [InlineData("chmod a+rwX . app.db")]
+    public void A_user_who_is_given_the_main_file_can_write(string command)
+    {
+        const string Write = """os.setuid(4000); sqlite3.connect("app.db", 600).executescript("delete from t")""";
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can run a process as another user.");
+        using NodeDouble node = Start("insert into t values(1)");
+
+        Assert.Equal("0", node.Ask($"!{command} && python3 -c 'import os, sqlite3; {Write}'"));
+
+        Assert.Equal("[]", _folder.QueryCopy("select * from t"));
+        Finish(node);
+    }
+
     [Fact]
     [Trait("Tier", "All")]
     public void Writers_that_are_killed_at_any_moment_lose_no_confirmed_commit()
@@ -145,6 +211,26 @@ public sealed class KeepWalTests : IDisposable
         NodeDouble node = _folder.Start("python3", "-c", Reconnecting);
         Assert.Equal(("[]", "[]"), (node.Ask("create table t(a)"), node.Ask(sql)));
         return node;
+    }
+
+    private NodeDouble StartCheckpointed()
+    {
+        NodeDouble node = Start("insert into t values('needle')");
+        Assert.Equal("0", node.Ask("!until grep -q needle app.db; do sleep 0.1; done"));
+        return node;
+    }
+
+    // Returns when the supervisor has seen the change. It reads the WAL's header before each audit, and one audit may
+    // already be in progress. Touching the main file starts the next one sooner.
+    private void ChangeFromOutside(NodeDouble node, string command)
+    {
+        _folder.Type("sh", "-c", command);
+        for (int i = 0; i < 2; i++)
+        {
+            int audits = node.Audits.Ended;
+            _folder.Type("touch", "app.db");
+            node.WaitFor(() => node.Audits.Ended > audits || node.Failure is not null);
+        }
     }
 
     private void Finish(NodeDouble node)
