@@ -33,15 +33,15 @@ internal static class DirectoryImport
             HashSet<TreePath> unseen = dropped.Length > 0 ? UnseenEntries.Find(context, dropped) : [];
             await MarkRootsAsync(context.Roots.Except(dropped), isIncomplete: true);
             TreePath[] moved = [.. moves.SelectMany(static move => DatabaseCompanions.FilesOf(move.To))];
-            using var sync = new DirectorySync(
-                context with
-                {
-                    IsExcluded = (path, isDirectory) =>
-                        moved.Contains(path) || unseen.Contains(path) || context.IsExcluded(path, isDirectory),
-                    DroppedRoots = dropped,
-                },
-                run
-            );
+            SyncContext imported = context with
+            {
+                IsExcluded = (path, isDirectory) =>
+                    moved.Contains(path) || unseen.Contains(path) || context.IsExcluded(path, isDirectory),
+                DroppedRoots = dropped,
+            };
+            var databases = new DatabaseUseCheck(imported, cancellation);
+            databases.ThrowIfUsed();
+            using var sync = new DirectorySync(imported with { CheckPass = databases.ThrowIfUsed }, run);
             if (await sync.FlushAsync(cancellation) is { } failure)
             {
                 throw new IOException(failure);

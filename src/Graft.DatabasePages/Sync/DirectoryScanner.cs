@@ -88,7 +88,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         if (_remaining.Count == 0 && _comparison is null)
         {
             IsSweeping = false;
-            context.Manifest.EndSweep();
+            context.Manifest.EndSweep(context.ListOtherRoots());
         }
     }
 

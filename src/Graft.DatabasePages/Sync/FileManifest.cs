@@ -21,6 +21,9 @@ internal sealed class FileManifest : IDisposable
     // The header and each record are three 64-bit numbers and a checksum.
     private const int RecordBytes = 28;
 
+    // The bits of a key that depend only on the root. If two roots share them, a sweep merely drops fewer records.
+    private const ulong RootMask = 0xFFF;
+
     // The stamp of a file that the mirror is writing, which matches any size and time.
     private const ulong AnyStamp = 0;
 
@@ -259,13 +262,17 @@ internal sealed class FileManifest : IDisposable
     }
 
     /// <summary>Drops the records that weren't used since <see cref="BeginSweep"/>, whose files are gone.</summary>
-    internal void EndSweep()
+    /// <param name="skippedRoots">
+    /// The roots that weren't scanned. If one is added again, its import needs the records to recognize outdated files.
+    /// </param>
+    internal void EndSweep(IEnumerable<TreePath> skippedRoots)
     {
+        HashSet<ulong> skipped = [.. skippedRoots.Select(TagOf)];
         lock (_gate)
         {
             foreach ((ulong key, Record record) in _records)
             {
-                if (record.Generation != _generation)
+                if (record.Generation != _generation && !skipped.Contains(key & RootMask))
                 {
                     _records.Remove(key);
                 }
@@ -274,7 +281,9 @@ internal sealed class FileManifest : IDisposable
     }
 
     private static ulong KeyOf(TreePath path, in LocalStatus status) =>
-        XxHash3.HashToUInt64(path.Root.Bytes.Span, unchecked((long)status.Inode));
+        TagOf(path.Root) | (XxHash3.HashToUInt64(path.Root.Bytes.Span, unchecked((long)status.Inode)) & ~RootMask);
+
+    private static ulong TagOf(TreePath root) => XxHash3.HashToUInt64(root.Bytes.Span) & RootMask;
 
     private static ulong StampOf(in LocalStatus status)
     {

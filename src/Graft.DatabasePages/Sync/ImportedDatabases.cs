@@ -57,7 +57,7 @@ internal static class ImportedDatabases
         }
     }
 
-    private static bool HasSqliteHeader(ILocalFile file)
+    internal static bool HasSqliteHeader(ILocalFile file)
     {
         Span<byte> header = stackalloc byte[FirstPage.Magic.Length];
         return file.Read(0, header) == header.Length && header.SequenceEqual(FirstPage.Magic);

@@ -39,6 +39,11 @@ internal sealed record SyncContext(
     internal IReadOnlyList<TreePath> DroppedRoots { get; init; } = [];
 
     /// <summary>
+    /// Called after a pass has read its files, and before it applies the held changes. An exception must end the run.
+    /// </summary>
+    internal Action? CheckPass { get; init; }
+
+    /// <summary>
     /// Returns whether the hint of an open of an existing path may be on its way. The empty path stands for all
     /// <see cref="FileHint.Linked"/> hints.
     /// </summary>
@@ -46,6 +51,10 @@ internal sealed record SyncContext(
 
     /// <summary>The time in nanoseconds since the Unix epoch.</summary>
     internal long NowNs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
+
+    /// <summary>Lists the roots of the tree that aren't among <see cref="Roots"/>.</summary>
+    internal IEnumerable<TreePath> ListOtherRoots() =>
+        Tree.List(default).Select(static root => new TreePath(root.Name)).Except(Roots);
 
     /// <summary>Returns whether the replica has a local file's contents and mode, judging by metadata alone.</summary>
     internal bool IsUnchanged(TreePath path, in LocalStatus status) =>

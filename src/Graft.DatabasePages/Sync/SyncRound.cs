@@ -193,6 +193,7 @@ internal sealed class SyncRound
             _owed.MissUnknown();
         }
 
+        _context.CheckPass?.Invoke();
         long resolvedAt = _failure is null ? _owed.EndPass(_sender.Held.All) : 0;
         await _sender.ReleaseAsync(resolvedAt);
         _tracker.Resolve(resolvedAt);

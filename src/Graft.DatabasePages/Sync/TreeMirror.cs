@@ -41,7 +41,7 @@ internal sealed class TreeMirror(SyncContext context)
         Update(cancellation);
         if (_mirrored.Count == context.Roots.Count)
         {
-            context.Manifest.EndSweep();
+            context.Manifest.EndSweep(context.ListOtherRoots());
         }
     }
 

@@ -72,21 +72,13 @@ internal sealed class ProgramDirectories : IDisposable
             tree,
             new FileManifest(new FileDisk(home)),
             (path, isDirectory) =>
-                Array.Exists(own, path.IsAtOrBelow)
-                || patterns.IsExcludedInTree(path.Bytes.Span, isDirectory)
-                || (!isDirectory && IsSidecarExcluded(path)),
+                Array.Exists(own, path.IsAtOrBelow) || patterns.IsExcludedInTree(path.Bytes.Span, isDirectory),
             TimeProvider.System
         )
         {
             DeleteFormerDatabase = path => DeleteFormerDatabase?.Invoke(path.ToString()),
         };
         _mirror = new TreeMirror(_context);
-
-        // A WAL from another machine would corrupt an excluded database.
-        bool IsSidecarExcluded(TreePath path) =>
-            DatabaseCompanions.DatabaseOf(path) is var database
-            && database != path
-            && patterns.IsExcludedInTree(database.Bytes.Span, isDirectory: false);
     }
 
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>

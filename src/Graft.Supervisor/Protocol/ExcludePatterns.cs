@@ -37,8 +37,24 @@ internal sealed class ExcludePatterns
     /// <summary>
     /// Like <see cref="IsExcluded"/>, for a path that starts with the name of its replicated directory.
     /// </summary>
-    /// <remarks>A pattern may start with that name too, and then applies to that directory.</remarks>
+    /// <remarks>
+    /// A pattern may start with that name too, and then applies to that directory. A WAL or journal is excluded exactly
+    /// if its database is, because replicating only one of them loses commits or corrupts the database.
+    /// </remarks>
     internal bool IsExcludedInTree(ReadOnlySpan<byte> treePath, bool isDirectory)
+    {
+        int dash = treePath.LastIndexOf((byte)'-');
+        ReadOnlySpan<byte> suffix = !isDirectory && dash > 0 && treePath[dash - 1] != Slash ? treePath[dash..] : [];
+        if (suffix.SequenceEqual("-wal"u8) || suffix.SequenceEqual("-journal"u8))
+        {
+            return MatchesInTree(treePath[..dash], isDirectory: false);
+        }
+
+        return MatchesInTree(treePath, isDirectory)
+            || (suffix.SequenceEqual("-shm"u8) && MatchesInTree(treePath[..dash], isDirectory: false));
+    }
+
+    private bool MatchesInTree(ReadOnlySpan<byte> treePath, bool isDirectory)
     {
         ReadOnlySpan<byte> relative = Rest(treePath);
         foreach (Pattern pattern in _patterns)

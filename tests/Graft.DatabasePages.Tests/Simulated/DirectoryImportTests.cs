@@ -101,6 +101,77 @@ public sealed class DirectoryImportTests
         }
     }
 
+    [Theory]
+    [MemberData(nameof(Changes))]
+    public async Task An_import_without_watches_is_safe_after_any_unacknowledged_entry(string old, string changed)
+    {
+        for ((int entries, bool isComplete) = (0, false); !isComplete; entries++)
+        {
+            await using Cluster cluster = await Cluster.DropAsync(old, changed);
+            ModelFileSystem files = cluster.First.Files;
+            files.WatchLimit = 0;
+
+            // The new name forces a second pass.
+            cluster.AfterFirstFile(() => files.Add(files.Root, "empty", LocalKind.File));
+            isComplete = await cluster.TryImportAsync(entries, appliesLast: true);
+            await cluster.Second.StartAsync();
+            await cluster.First.StartAsync();
+
+            string[] allowed = isComplete ? [changed] : [old, $"{old} upload=2".Trim(), changed];
+            Assert.Contains(cluster.Second.Describe(), allowed);
+            Assert.Subset(cluster.First.ListSurvivors(), changed.Split(' ').ToHashSet());
+        }
+    }
+
+    [Theory]
+    [InlineData("db=2", "db=3")]
+    [InlineData("db=2", "db=2 db-journal=3")]
+    [InlineData("db=2 db-wal=2", "db=3 db-wal=3")]
+    [InlineData("db=2 db-wal=2", "db=3")]
+    public async Task A_database_that_changes_during_the_import_is_not_published(string before, string after)
+    {
+        await using Cluster cluster = await Cluster.DropAsync("db=1 db-wal=1", before);
+        cluster.AfterFirstFile(() => cluster.First.Replace(after));
+
+        IOException failure = await Assert.ThrowsAsync<IOException>(cluster.First.StartAsync);
+        await cluster.Second.StartAsync();
+
+        Assert.StartsWith("Could not import r/db, because another process", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(("db=1 db-wal=1", after), (cluster.Second.Describe(), cluster.First.Describe()));
+    }
+
+    [Fact]
+    public async Task A_first_import_is_repeated_if_a_checkpoint_follows_the_copy_of_the_main_file()
+    {
+        await using Cluster cluster = await Cluster.OpenAsync();
+        cluster.First.Replace("db=1 db-wal=1");
+        cluster.AfterFirstFile(() => cluster.First.Replace("db=2 db-wal=2"));
+
+        await Assert.ThrowsAsync<IOException>(cluster.First.StartAsync);
+        await cluster.First.StartAsync();
+        await cluster.Second.StartAsync();
+
+        Assert.Equal("db=2 db-wal=2", cluster.Second.Describe());
+        Assert.Empty(cluster.First.Files.Aside);
+    }
+
+    [Fact]
+    public async Task An_outdated_copy_is_still_recognized_after_runs_with_only_another_root()
+    {
+        await using Cluster cluster = await Cluster.DropAsync("a=1 b=1", "a=2 b=1");
+        await cluster.First.StartAsync();
+        await cluster.DropRootAsync();
+        await cluster.First.StartOtherRootAsync();
+        await cluster.Second.StartOtherRootAsync();
+        cluster.Second.Replace("a=1 b=3");
+
+        await cluster.Second.StartAsync();
+        await cluster.First.StartAsync();
+
+        Assert.Equal(("a=2 b=3", "a=2 b=3"), (cluster.First.Describe(), cluster.Second.Describe()));
+        Assert.Empty(cluster.First.Files.Aside.Concat(cluster.Second.Files.Aside));
+    }
+
     private sealed class Cluster(LocalPageLog log, ModelClock clock) : IAsyncDisposable
     {
         internal Machine First { get; } = new(log, clock);
@@ -134,11 +205,35 @@ public sealed class DirectoryImportTests
             return log.DisposeAsync();
         }
 
+        /// <summary>Runs an action once, at the next log entry after the first machine has read a whole file.</summary>
+        internal void AfterFirstFile(Action action)
+        {
+            long readBytes = First.Files.ReadBytes + Machine.FileBytes;
+            log.Applied = () =>
+            {
+                if (First.Files.ReadBytes >= readBytes)
+                {
+                    log.Applied = null;
+                    action();
+                }
+            };
+        }
+
         /// <summary>Imports from the first machine, which loses leadership after a number of log entries.</summary>
-        internal async Task<bool> TryImportAsync(int entries)
+        internal async Task<bool> TryImportAsync(int entries, bool appliesLast = false)
         {
             PageRun run = await log.BeginRunAsync();
-            log.Applying = command => _ = entries-- > 0 ? 0 : throw new RejectedException(RejectReason.NotLeader, "");
+            log.Applying = _ =>
+            {
+                if (--entries == -1 && appliesLast)
+                {
+                    log.Applied = static () => throw new RejectedException(RejectReason.NotLeader, "");
+                }
+                else if (entries < 0)
+                {
+                    throw new RejectedException(RejectReason.NotLeader, "");
+                }
+            };
             try
             {
                 await DirectoryImport.RunAsync(First.Context, run, [], CancellationToken.None);
@@ -150,11 +245,11 @@ public sealed class DirectoryImportTests
             }
             finally
             {
-                log.Applying = null;
+                (log.Applying, log.Applied) = (null, null);
             }
         }
 
-        private async Task DropRootAsync()
+        internal async Task DropRootAsync()
         {
             PageRun run = await log.BeginRunAsync();
             TreeBatch batch = run.NewBatch();
@@ -166,7 +261,7 @@ public sealed class DirectoryImportTests
     private sealed class Machine(LocalPageLog log, ModelClock clock) : IDisposable
     {
         // Each file needs more than one log entry.
-        private const int FileBytes = 32 << 10;
+        internal const int FileBytes = 32 << 10;
 
         private readonly FileManifest _manifest = new(new MemoryDisk());
 
@@ -178,14 +273,13 @@ public sealed class DirectoryImportTests
         public void Dispose() => _manifest.Dispose();
 
         /// <summary>Imports the root if necessary, and makes the local files equal to the tree.</summary>
-        internal async Task StartAsync()
-        {
-            if (!TreeMirror.IsComplete(log.Machine.Tree, Context.Roots[0]))
-            {
-                await DirectoryImport.RunAsync(Context, await log.BeginRunAsync(), [], CancellationToken.None);
-            }
+        internal Task StartAsync() => StartAsync(Context);
 
-            new TreeMirror(Context).CompareAll(CancellationToken.None);
+        /// <summary>Starts with an empty directory of another name instead.</summary>
+        internal async Task StartOtherRootAsync()
+        {
+            SyncContext other = Context with { Roots = [TreePath.Of("other")], Local = new ModelFileSystem(clock) };
+            await StartAsync(other);
         }
 
         internal void Replace(string files)
@@ -214,5 +308,15 @@ public sealed class DirectoryImportTests
             [.. Describe().Split(' '), .. Files.Aside.Select(static each => Label(each.File))];
 
         private static string Label(ModelInode file) => $"{file.Name}={(char)file.Data[^1]}";
+
+        private async Task StartAsync(SyncContext context)
+        {
+            if (!TreeMirror.IsComplete(log.Machine.Tree, context.Roots[0]))
+            {
+                await DirectoryImport.RunAsync(context, await log.BeginRunAsync(), [], CancellationToken.None);
+            }
+
+            new TreeMirror(context).CompareAll(CancellationToken.None);
+        }
     }
 }
