@@ -15,7 +15,10 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     internal bool IsHealthy => Word == "HEALTHY";
 
     /// <summary>The number of additional voters that can fail without stopping writes.</summary>
-    internal int CanLose => Math.Min(Math.Max(0, Up - Needed), GroupsCanLose ?? int.MaxValue);
+    internal int CanLose => Math.Min(Math.Max(0, Up - Lagging - Needed), GroupsCanLose ?? int.MaxValue);
+
+    /// <summary>The number of voters that are up, but can't acknowledge writes until they have caught up.</summary>
+    internal int Lagging { get; init; }
 
     /// <summary>The lowest fault tolerance among the other groups, or null if there are none.</summary>
     internal int? GroupsCanLose { get; init; }
@@ -48,11 +51,12 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
             isAnyWell |= !member.Member.IsWitness && IsUp(view, member) && own is not { IsHalted: true };
         }
 
-        return troubled == 0
+        return troubled + vitals.Lagging.Count == 0
             ? health
             : health with
             {
                 Troubled = troubled,
+                Lagging = vitals.Lagging.Count,
                 Word =
                     !health.HasQuorum || health.Word == "NO LEADER" ? health.Word
                     : isAnyWell ? "DEGRADED"

@@ -21,6 +21,15 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>Why the query for <see cref="Groups"/> failed, or null if it didn't.</summary>
     internal string? WhyGroupsUnknown { get; init; }
 
+    /// <summary>The view of the page group's leader under <c>graft run</c>, or null.</summary>
+    internal MembersView? Pages { get; init; }
+
+    /// <summary>Whether the query for <see cref="Pages"/> failed although the application is up.</summary>
+    internal bool ArePagesUnknown { get; init; }
+
+    /// <summary>The voters that are up but haven't caught up in some group. Only checks determine this.</summary>
+    internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
+
     /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>
@@ -73,6 +82,10 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
 
         return null;
     }
+
+    /// <summary>Gives each member its highest lag in any group.</summary>
+    internal MembersView WithHighestLag(MembersView view) =>
+        Groups.Led.Aggregate(view.WithLagOf(Pages), static (merged, row) => merged.WithLagOf(row.View));
 
     /// <summary>Queries the members that are up.</summary>
     /// <param name="run">The current invocation.</param>

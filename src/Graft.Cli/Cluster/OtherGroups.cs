@@ -84,20 +84,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         bool isLastAttempt = false
     )
     {
-        var nodes = new List<CallConnection>();
-        foreach (NodeAddress address in AddressesOf(run, view))
-        {
-            // Another node, even of another cluster, may have taken over a member's address.
-            if (
-                run.Lines.Find(address) is { Server.Node: { } id } open
-                && (view.Find(id) is not null || run.Seeds.Addresses.Contains(address))
-                && !nodes.Exists(other => other.Server.Node == id)
-            )
-            {
-                nodes.Add(open);
-            }
-        }
-
+        List<CallConnection> nodes = FindConnections(run, view);
         List<CallConnection> full = nodes.FindAll(node => view.Find(node.Server.Node) is { Member.IsWitness: false });
         nodes = [.. full, .. nodes.Except(full)];
 
@@ -148,6 +135,37 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         );
         return second with { Led = [.. first.Led.Concat(second.Led).OrderBy(static row => row.Id)] };
     }
+
+    /// <summary>Returns the open connections to the cluster's nodes, with the leader's first.</summary>
+    internal static List<CallConnection> FindConnections(Invocation run, MembersView view)
+    {
+        var nodes = new List<CallConnection>();
+        foreach (NodeAddress address in AddressesOf(run, view))
+        {
+            // Another node, even of another cluster, may have taken over a member's address.
+            if (
+                run.Lines.Find(address) is { Server.Node: { } id } open
+                && (view.Find(id) is not null || run.Seeds.Addresses.Contains(address))
+                && !nodes.Exists(other => other.Server.Node == id)
+            )
+            {
+                nodes.Add(open);
+            }
+        }
+
+        return nodes;
+    }
+
+    /// <summary>Queries a group's leader through a node. Returns null if the call fails.</summary>
+    internal static async Task<MembersView?> TryListAsync(
+        CallConnection node,
+        GroupId group,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) =>
+        ResultOf(await TryCallAsync(node, CallMethod.ListMembers, group, [], timeout, cancellation)) is { } listed
+            ? MembersView.TryRead(listed.Answer.Span)
+            : null;
 
     /// <summary>Makes one call.</summary>
     /// <returns>Null if the node doesn't respond.</returns>
@@ -250,7 +268,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
                     batch.Select(group =>
                         PendingQuorum.WaitAsync(
                             run,
-                            () => TryListAsync(node, group),
+                            () => TryQueryRowAsync(node, group),
                             static row => row is not null && PendingQuorum.IsPending(row.View),
                             cancellation
                         )
@@ -275,10 +293,8 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
         return new OtherGroups([.. led.Values], groups) { IsListed = true };
 
-        async Task<Row?> TryListAsync(CallConnection node, GroupId group) =>
-            ResultOf(await TryCallAsync(node, CallMethod.ListMembers, group, [], run.OutageTimeout, cancellation))
-                is { } listed
-            && MembersView.TryRead(listed.Answer.Span) is { } view
+        async Task<Row?> TryQueryRowAsync(CallConnection node, GroupId group) =>
+            await TryListAsync(node, group, run.OutageTimeout, cancellation) is { } view
                 ? new Row(group, view, node)
                 : null;
     }

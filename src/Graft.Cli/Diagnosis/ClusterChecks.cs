@@ -56,7 +56,20 @@ internal static class ClusterChecks
 
         try
         {
-            AddMembers(checks, view, run.Seeds.CommandSuffix, await OtherGroups.QueryAsync(run, view, cancellation));
+            OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
+            MemberHealth vitals = MemberHealth.None with { Groups = groups };
+            if (ClusterHealth.Of(view).HasQuorum)
+            {
+                vitals = await MemberHealth.QueryAsync(run, view, cancellation) with { Groups = groups };
+                vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
+                vitals = await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation);
+            }
+
+            AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, groups, vitals.Lagging);
+            if (vitals.ArePagesUnknown)
+            {
+                checks.Add(CheckLevel.Warn, ReplicationProgress.PagesUnknown, "no leader responded; check again");
+            }
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
         {
@@ -75,15 +88,18 @@ internal static class ClusterChecks
     /// <param name="view">The members.</param>
     /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
     /// <param name="groups">The application's other Raft groups, or null if there are none.</param>
+    /// <param name="lagging">The voters that haven't caught up, or null if there are none.</param>
     internal static void AddMembers(
         Checks checks,
         MembersView view,
         string commandSuffix = "",
-        OtherGroups? groups = null
+        OtherGroups? groups = null,
+        IReadOnlyList<MemberView>? lagging = null
     )
     {
         groups ??= OtherGroups.None;
-        ClusterHealth health = ClusterHealth.Of(view, groups);
+        lagging ??= [];
+        ClusterHealth health = ClusterHealth.Of(view, groups) with { Lagging = lagging.Count };
         checks.Add(
             CheckLevel.Ok,
             $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} is the "
@@ -96,7 +112,8 @@ internal static class ClusterChecks
             health.CanLose > 0 ? ""
                 : health.Voters < 3
                     ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
-                : health.Up > health.Needed ? "the groups below tolerate fewer failures than the default group"
+                : health.Up - health.Lagging > health.Needed
+                    ? "the groups below tolerate fewer failures than the default group"
                 : "one more failure stops all writes",
             health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""
         );
@@ -145,11 +162,13 @@ internal static class ClusterChecks
                     $"graft member promote {NodeNames.Unique(view, member)}{commandSuffix}"
                 );
             }
-            else if (member.Lag > FarBehind)
+            else if (member.Lag > FarBehind || lagging.Any(each => each.Node == member.Node))
             {
                 checks.Add(
                     CheckLevel.Warn,
-                    $"{name} is {Words.Number(member.Lag)} entries behind the leader",
+                    member.Lag > 1
+                        ? $"{name} is {Words.Number(member.Lag)} entries behind the leader"
+                        : $"{name} has not caught up with the leader",
                     "the node has a slower disk or network than the others, or is catching up after downtime"
                 );
             }

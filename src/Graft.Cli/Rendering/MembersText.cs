@@ -26,6 +26,29 @@ internal static class MembersText
 
     /// <summary>Formats the member table, including each member's own health report.</summary>
     internal static string Table(MembersView view, MemberHealth vitals, TableFormat shape) =>
+        TableWithVitals(WithProgress(view, vitals), vitals, shape);
+
+    // Under graft run, the default group is nearly idle, so show the position in the page group.
+    private static MembersView WithProgress(MembersView view, MemberHealth vitals)
+    {
+        view = vitals.WithHighestLag(view);
+        return vitals.Pages is not { } pages ? view : view with { Members = [.. view.Members.Select(InPages)] };
+
+        MemberView InPages(MemberView member) =>
+            pages.FindProgress(member.Node) is { } replica
+                ? member with
+                {
+                    Match = replica.Match,
+                    Phase = replica.Phase,
+                }
+                : member with
+                {
+                    Match = LogIndex.Zero,
+                    Phase = CatchUpPhase.Unheard,
+                };
+    }
+
+    private static string TableWithVitals(MembersView view, MemberHealth vitals, TableFormat shape) =>
         vitals.All.Count == 0
             ? Table(view, shape)
             : shape.Of(
@@ -53,6 +76,8 @@ internal static class MembersText
         json.WriteNumber("membershipIndex", view.Index.Value);
         json.WriteNumber("lastIndex", view.Last.Value);
         json.WriteBoolean("changing", view.IsChanging);
+        MembersView? highest =
+            vitals?.Pages is not null || vitals?.Groups.Led.Count > 0 ? vitals.WithHighestLag(view) : null;
         json.WriteStartArray("members");
         foreach (MemberView member in NodeNames.InOrder(view.Members))
         {
@@ -66,6 +91,21 @@ internal static class MembersText
             json.WriteString("phase", member.Phase.ToString());
             json.WriteNumber("index", member.Match.Value);
             json.WriteNumber("trailsBy", member.Lag);
+            if (highest?.Find(member.Node) is { } slowest)
+            {
+                json.WriteNumber("maxTrailsBy", slowest.Lag);
+            }
+
+            if (vitals?.Pages?.FindProgress(member.Node) is { } replica)
+            {
+                json.WriteNumber("applicationIndex", replica.Match.Value);
+            }
+
+            if (vitals?.Lagging.Contains(member) == true)
+            {
+                json.WriteBoolean("lagging", true);
+            }
+
             json.WriteNumber("silentMs", (long)member.SilentFor.TotalMilliseconds);
             if (vitals?.Find(member.Node) is { } own)
             {

@@ -22,7 +22,7 @@ internal static class StatusText
     {
         string changing = view.IsChanging ? "a membership change is in progress\n" : "";
         string positions =
-            $"term {view.Term.Value}   index {Words.Number(view.Last.Value)}   membership index "
+            $"term {view.Term.Value}   index {Words.Number((vitals.Pages ?? view).Last.Value)}   membership index "
             + $"{Words.Number(view.Index.Value)}\n";
         string advice =
             HealthFormatter.AddressConflict(view, vitals) is { Length: > 0 } conflict ? conflict
@@ -41,7 +41,7 @@ internal static class StatusText
             return $"the state of any other groups is unknown: {reason}\n";
         }
 
-        var text = new StringBuilder();
+        var text = new StringBuilder(vitals.ArePagesUnknown ? $"{ReplicationProgress.PagesUnknown}\n" : "");
         foreach (GroupFinding finding in GroupFinding.Of(view, vitals.Groups))
         {
             text.Append($"{finding.Text}\nnext: {finding.Advice}: {finding.Command}{commandSuffix}\n");
@@ -82,7 +82,7 @@ internal static class StatusText
     internal static string Line(DateTimeOffset now, MembersView view, MemberHealth vitals)
     {
         ClusterHealth health = ClusterHealth.Of(view, vitals);
-        ulong lag = view.Members.Length == 0 ? 0 : view.Members.Max(member => member.Lag);
+        ulong lag = view.Members.Length == 0 ? 0 : vitals.WithHighestLag(view).Members.Max(member => member.Lag);
         return string.Create(
                 CultureInfo.InvariantCulture,
                 $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
@@ -131,7 +131,7 @@ internal static class StatusText
                 json.WriteNumber("unreportedMembers", vitals.Unreported.Count);
             }
 
-            if (vitals.WhyGroupsUnknown is not null)
+            if (vitals.WhyGroupsUnknown is not null || vitals.ArePagesUnknown)
             {
                 json.WriteBoolean("groupsUnknown", true);
             }

@@ -53,7 +53,10 @@ internal static class LeaderVerb
                 if (run.Typed.GetValue(dryRun))
                 {
                     MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation);
-                    return await PrintPlanAsync(run, view, member ?? LikelySuccessor(view, vitals), vitals);
+                    vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
+                    view = view.WithLagOf(vitals.Pages);
+                    member = member is null ? LikelySuccessor(view, vitals) : view.Find(member.Node)!;
+                    return await PrintPlanAsync(run, view, member, vitals);
                 }
 
                 await connection.CallAsync(

@@ -19,8 +19,8 @@ internal static class StatusVerb
         {
             Description =
                 "Print a one-line summary, and exit with code 8 if there is a problem. The problems are: a voter is "
-                + "down, a member isn't applying writes, the archive is failing or not yet verified, or the "
-                + "application under graft run is unhealthy",
+                + "down or hasn't caught up, a member isn't applying writes, the archive is failing or not yet "
+                + "verified, or the application under graft run is unhealthy",
         };
         var watch = new Option<bool>("--watch", "-w")
         {
@@ -59,14 +59,14 @@ internal static class StatusVerb
             ArchiveVerdict archive = vitals.Archive;
             await run.Terminal.ShowAsync(
                 isCheck && !run.IsJson
-                    ? $"{Summarize(health, vitals)}{SummarizeGroups(view, vitals)}\n"
+                    ? $"{Summarize(health, vitals)}{SummarizeLag(vitals)}{SummarizeGroups(view, vitals)}\n"
                     : Render(run, cluster, view, vitals, seen)
             );
 
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
             bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
             bool isWell = health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false };
-            return isWell && vitals.Unreported.Count == 0 ? 0
+            return isWell && vitals.Unreported.Count == 0 && !vitals.ArePagesUnknown ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
@@ -88,6 +88,19 @@ internal static class StatusVerb
             return vitals;
         }
 
+        vitals = await AddGroupsAsync(run, view, vitals, isCheck, cancellation);
+        vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
+        return isCheck ? await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation) : vitals;
+    }
+
+    private static async Task<MemberHealth> AddGroupsAsync(
+        Invocation run,
+        MembersView view,
+        MemberHealth vitals,
+        bool isCheck,
+        CancellationToken cancellation
+    )
+    {
         try
         {
             OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation, isLastAttempt: !isCheck);
@@ -120,7 +133,7 @@ internal static class StatusVerb
     private static string Summarize(ClusterHealth health, MemberHealth vitals)
     {
         string line = StatusText.Check(health, vitals.Archive);
-        if (vitals.Unreported.Count == 0)
+        if (vitals.Unreported.Count == 0 && !vitals.ArePagesUnknown)
         {
             return ProgramText.Check(line, vitals.Program);
         }
@@ -128,8 +141,15 @@ internal static class StatusVerb
         // The application may be running on a member that sent no report.
         line = ProgramText.Check(line, vitals.Program is { Active: null } ? null : vitals.Program);
         return (line.StartsWith("OK ", StringComparison.Ordinal) ? $"WARNING unknown: {line[3..]}" : line)
-            + $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}";
+            + (
+                vitals.Unreported.Count == 0
+                    ? $"; {ReplicationProgress.PagesUnknown}"
+                    : $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}"
+            );
     }
+
+    private static string SummarizeLag(MemberHealth vitals) =>
+        string.Concat(vitals.Lagging.Select(static member => $"; {NodeNames.Name(member)} has not caught up"));
 
     private static string SummarizeGroups(MembersView? view, MemberHealth vitals) =>
         view is not null && GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings
@@ -226,10 +246,11 @@ internal static class StatusVerb
                     connection,
                     cancellation
                 );
-                trail.Record(run.Terminal.Time.GetUtcNow(), view);
+                DateTimeOffset polledAt = run.Terminal.Time.GetUtcNow();
                 MemberHealth vitals = view is null
                     ? MemberHealth.None
                     : await QueryHealthAsync(run, view, isCheck: false, cancellation);
+                trail.Record(polledAt, view is null ? null : vitals.WithHighestLag(view));
                 shown =
                     isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"
                     : view is not null ? $"{StatusText.Line(run.Terminal.Time.GetUtcNow(), view, vitals)}\n"

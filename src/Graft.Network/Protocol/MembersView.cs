@@ -145,6 +145,32 @@ public sealed record MembersView(
             };
     }
 
+    /// <summary>
+    /// Returns a member if its log position is known. A new leader reports index 0, and the whole log as the lag, until
+    /// it has found the position.
+    /// </summary>
+    internal MemberView? FindProgress(NodeId node) =>
+        Find(node) is { } member and not { Phase: CatchUpPhase.Unheard or CatchUpPhase.Probing, Match.Value: 0 }
+            ? member
+            : null;
+
+    /// <summary>Raises each member's lag to its lag in another group, if that is known and higher.</summary>
+    internal MembersView WithLagOf(MembersView? other) =>
+        other is null
+            ? this
+            : this with
+            {
+                Members =
+                [
+                    .. Members.Select(member =>
+                        member with
+                        {
+                            Lag = Math.Max(member.Lag, other.FindProgress(member.Node)?.Lag ?? 0),
+                        }
+                    ),
+                ],
+            };
+
     /// <summary>Replaces the members' IDs in a message with their names.</summary>
     internal string WithNames(string text) =>
         NodeIdText.Replace(text, Members.Select(static member => (member.Node, member.Name)));

@@ -15,8 +15,14 @@ internal sealed class ClusterReport(ClusterView cluster)
     /// The leader's view, or null if the leader wasn't queried or didn't respond. Needed because a follower has no link
     /// to the other followers.
     /// </param>
+    /// <param name="pages">The view of the page group's leader under <c>graft run</c>, or null.</param>
     /// <param name="reports">The members' own reports, if they were queried.</param>
-    internal JsonObject Of(GroupStatus status, MembersView? view, IReadOnlyList<MemberReport>? reports = null)
+    internal JsonObject Of(
+        GroupStatus status,
+        MembersView? view,
+        MembersView? pages,
+        IReadOnlyList<MemberReport>? reports = null
+    )
     {
         var nodes = new JsonArray();
         int reachable = 0;
@@ -46,12 +52,21 @@ internal sealed class ClusterReport(ClusterView cluster)
             string? name = shown is { Name.Length: > 0 } ? shown.Name : MemberWatch.NameOf(member.Id, known);
             node["name"] = name;
             AddProgress(node, shown);
+            ulong? lag = (ulong?)node["lag"];
+            if (pages?.FindProgress(member.Id) is { } replica)
+            {
+                var application = new JsonObject();
+                AddProgress(application, replica);
+                node["application"] = application;
+                lag = Math.Max(lag ?? 0, replica.Lag);
+            }
+
             all.Add(
                 new SeenMember(
                     member,
                     name ?? (string?)node["address"] ?? member.Id.ToString(),
                     isReachable,
-                    (ulong?)node["lag"],
+                    lag,
                     (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null
                 )
             );

@@ -38,6 +38,9 @@ internal sealed class ClusterStatusCache(ClusterView cluster, Timeline timeline)
     private async Task<(GroupStatus Status, string Text)> BuildAsync()
     {
         GroupStatus status = EventStream.WithoutJitter(await cluster.Group.StatusAsync());
-        return (status, EventWriter.Text(_report.Of(status, await cluster.Leader.GetAsync())));
+        return (
+            status,
+            EventWriter.Text(_report.Of(status, await cluster.Leader.GetAsync(), await cluster.PageLeader.GetAsync()))
+        );
     }
 }

@@ -20,6 +20,9 @@ internal sealed class LeaderApi(ClusterView cluster)
         if (exchange.Parameters.Has("dry_run"))
         {
             MembersView view = await cluster.Group.Roster.ListAsync(exchange.Timeout, exchange.Aborted);
+            view = view.WithLagOf(
+                await ClusterView.QueryLeaderAsync(cluster.Node.FindDependentGroup(), exchange.Aborted)
+            );
             await exchange.RespondJsonAsync(json => JsonTree.Write(json, Plan(view, target)));
             return;
         }
@@ -46,7 +49,7 @@ internal sealed class LeaderApi(ClusterView cluster)
             ? view.Find(named)
             : view
                 .Members.Where(member => FindIneligibilityReason(view, member) is null)
-                .OrderByDescending(static member => member.Match)
+                .OrderBy(static member => member.Lag)
                 .FirstOrDefault();
         string? reason =
             successor is not null ? FindIneligibilityReason(view, successor)

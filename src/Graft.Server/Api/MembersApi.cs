@@ -32,7 +32,8 @@ internal sealed class MembersApi(ClusterView cluster)
             ? null
             : await cluster.Node.AskMembersAsync(cluster.Group.Id, MemberTimeout, exchange.Aborted);
         MembersView? view = reports is null ? await cluster.Leader.GetAsync() : null;
-        JsonObject all = _report.Of(await cluster.Group.StatusAsync(), view, reports);
+        MembersView? pages = await cluster.PageLeader.GetAsync();
+        JsonObject all = _report.Of(await cluster.Group.StatusAsync(), view, pages, reports);
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, all));
     }
 

@@ -20,7 +20,8 @@ internal sealed class ClusterView
     internal ClusterView(GraftNode node, NodeAddress address, ServerOptions options, Timeline timeline)
     {
         (Node, Group, Address, Options) = (node, node.Group(), address, options);
-        (Leader, Watch, Alarms) = (new LeaderView(this), new MemberWatch(this), new ClusterAlarms(this, timeline));
+        (Leader, PageLeader) = (new LeaderView(() => Group), new LeaderView(node.FindDependentGroup));
+        (Watch, Alarms) = (new MemberWatch(this), new ClusterAlarms(this, timeline));
     }
 
     internal GraftNode Node { get; }
@@ -48,6 +49,9 @@ internal sealed class ClusterView
 
     /// <summary>The leader's view of the members, cached for callers that can't wait.</summary>
     internal LeaderView Leader { get; }
+
+    /// <summary>Like <see cref="Leader"/>, for the group that replicates the data of <c>graft run</c>.</summary>
+    internal LeaderView PageLeader { get; }
 
     /// <summary>The members' own status reports.</summary>
     internal MemberWatch Watch { get; }
@@ -106,16 +110,20 @@ internal sealed class ClusterView
     /// <remarks>
     /// Followers don't normally contact each other, so a follower doesn't know whether the others are up.
     /// </remarks>
-    internal async Task<MembersView?> QueryLeaderAsync(CancellationToken cancellation)
+    internal Task<MembersView?> QueryLeaderAsync(CancellationToken cancellation) =>
+        QueryLeaderAsync(Group, cancellation);
+
+    /// <inheritdoc cref="QueryLeaderAsync(CancellationToken)"/>
+    internal static async Task<MembersView?> QueryLeaderAsync(GraftGroup? group, CancellationToken cancellation)
     {
-        if (Group.Leader is null)
+        if (group?.Leader is null)
         {
             return null;
         }
 
         try
         {
-            return await Group.Roster.ListAsync(QueryTimeout, cancellation);
+            return await group.Roster.ListAsync(QueryTimeout, cancellation);
         }
         catch (GraftException)
         {

@@ -7,7 +7,8 @@ namespace Graft.Server;
 /// Followers don't normally contact each other, so a follower doesn't know whether the others are up. If the leader has
 /// just died, callers get the cached view instead of blocking.
 /// </remarks>
-internal sealed class LeaderView(ClusterView cluster)
+/// <param name="findGroup">Returns the group, or null if this node doesn't have it.</param>
+internal sealed class LeaderView(Func<GraftGroup?> findGroup)
 {
     // Kept short because the status page must load quickly even when the leader is gone.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMilliseconds(30);
@@ -26,7 +27,7 @@ internal sealed class LeaderView(ClusterView cluster)
     /// <summary>Returns the leader's view, or null if no leader is known or the leader hasn't responded yet.</summary>
     internal async ValueTask<MembersView?> GetAsync()
     {
-        if (cluster.Group.Leader is not { } leader)
+        if (findGroup() is not { Leader: { } leader } group)
         {
             return null;
         }
@@ -40,12 +41,12 @@ internal sealed class LeaderView(ClusterView cluster)
         lock (_gate)
         {
             // The query is shared, so don't tie it to the first caller's cancellation token.
-            refresh = _refresh = _refresh.IsCompleted ? RefreshAsync() : _refresh;
+            refresh = _refresh = _refresh.IsCompleted ? RefreshAsync(group) : _refresh;
         }
 
         // Wait for the first view from a new leader. Otherwise the other members would appear to be down.
         MembersView? earlier = Find(leader, AgeMax);
-        bool isWaitedFor = earlier is null && !cluster.Group.HasLeaderRole;
+        bool isWaitedFor = earlier is null && !group.HasLeaderRole;
         await (isWaitedFor ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
         return Find(leader, AgeMax) ?? earlier;
     }
@@ -58,9 +59,9 @@ internal sealed class LeaderView(ClusterView cluster)
         }
     }
 
-    private async Task RefreshAsync()
+    private async Task RefreshAsync(GraftGroup group)
     {
-        if (await cluster.QueryLeaderAsync(CancellationToken.None) is { } view)
+        if (await ClusterView.QueryLeaderAsync(group, CancellationToken.None) is { } view)
         {
             lock (_gate)
             {

@@ -238,6 +238,10 @@ internal sealed partial class GroupActor
     internal Task<TransferResult> TransferAsync(NodeId? target, TimeSpan timeout, bool isLeaving = false) =>
         _leadership.TransferAsync(target, timeout, isLeaving);
 
+    /// <summary>Returns the voter that a transfer without a target would choose, or null if there is none.</summary>
+    internal Task<NodeId?> FindSuccessorAsync() =>
+        _inbox.InvokeAsync<NodeId?>((done, _) => done.SetResult(_core.Successor));
+
     /// <inheritdoc cref="Leadership.YieldAsync"/>
     internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term, TimeSpan delay) =>
         _leadership.YieldAsync(claimant, term, delay);

@@ -27,6 +27,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     /// <summary>Schedules commands for the log.</summary>
     internal required WriteScheduler Writes { get; init; }
 
+    internal required LeadershipTransfers Transfers { get; init; }
+
     /// <summary>
     /// Whether a local group is removing a node and has not sent the removal notification yet. Until then, another
     /// group that has already removed the node must not discard the node's address.
@@ -112,10 +114,12 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         );
 
     // Finish slightly before the caller's deadline, so that the caller receives the outcome.
-    private static async Task<WriteResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan left) =>
+    private async Task<WriteResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan left) =>
         new(
             LogIndex.Zero,
-            TransferReply.Encode(await group.TransferAsync(target, WaitTime.Clamp(left * TransferShare)))
+            TransferReply.Encode(
+                await Transfers.TransferAsync(group, target, WaitTime.Clamp(left * TransferShare), isLeaving: false)
+            )
         );
 
     private static async Task<WriteResult> ListAsync(GroupActor group)

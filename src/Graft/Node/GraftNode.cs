@@ -66,6 +66,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         {
             DefaultTimeout = options.DefaultTimeout,
             Writes = new WriteScheduler(seams.Turns),
+            Transfers = new LeadershipTransfers(runtime, options.DependentGroup),
         };
         CancellationToken stopping = _stopping.Token;
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
@@ -102,6 +103,10 @@ public sealed partial class GraftNode : IAsyncDisposable
     }
 
     internal NodeRuntime Runtime => _runtime;
+
+    /// <summary>Returns <see cref="NodeOptions.DependentGroup"/>, if that group exists on this node.</summary>
+    internal GraftGroup? FindDependentGroup() =>
+        _options.DependentGroup is { } id && _runtime.Find(id) is { } group ? Handle(group) : null;
 
     internal NodeNetwork NodeNetwork => _network;
 

@@ -52,19 +52,19 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     /// </remarks>
     internal Task HandOverAsync() => ContextTasks.WhenAllAsync(runtime.AllGroups().Select(HandOverAsync));
 
-    private static async Task HandOverAsync(GroupActor group)
+    private async Task HandOverAsync(GroupActor group)
     {
         await TransferAsync(group);
         await group.DrainAsync(DrainTimeout);
     }
 
-    private static async Task TransferAsync(GroupActor group)
+    private async Task TransferAsync(GroupActor group)
     {
         if (group.View.Role == Role.Leader && group.View.Membership.Members.Length > 1)
         {
             try
             {
-                await group.TransferAsync(target: null, TransferTimeout, isLeaving: true);
+                await requests.Transfers.TransferAsync(group, target: null, TransferTimeout, isLeaving: true);
             }
             catch (RejectedException)
             {

@@ -182,3 +182,11 @@ test('The lag of a node is unknown until the leader has heard from it', () => {
   assert.equal(lagOf({ id: 'n2', reachable: false, match: 20, lag: 1 }, picture), 1);
   assert.equal(lagOf({ id: 'n2', reachable: true, match: 0, lag: 21 }, picture), 21);
 });
+
+test("The lag of a node includes its lag in the application's data", () => {
+  const picture = { ...cluster(3, 2), observed_by: 'n1', commit: 21, applied: 21 };
+  const node = { reachable: true, match: 21, lag: 0, application: { lag: 3001 } };
+
+  assert.equal(lagOf({ ...node, id: 'n1' }, picture), 3001);
+  assert.equal(lagOf({ ...node, id: 'n2' }, picture), 3001);
+});

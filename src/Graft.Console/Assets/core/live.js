@@ -9,7 +9,9 @@ import { settings } from './settings.js';
 /**
  * @typedef {{ id: string, name?: string | null, address: string | null, role: 'voter' | 'learner' | 'witness',
  *   leads: boolean, reachable: boolean, source: string, match?: number, lag?: number, silent_seconds?: number,
- *   phase?: string, snapshot_bytes?: number, snapshot_total?: number }} Member
+ *   phase?: string, snapshot_bytes?: number, snapshot_total?: number,
+ *   application?: { match: number, lag: number, phase: string, snapshot_bytes: number, snapshot_total: number }
+ * }} Member
  * @typedef {{ id: string, level: 'error' | 'warning', what: string, since: string | null, why: string,
  *   command: string | null, page: string | null }} Alarm
  * @typedef {{ observed_by: string, cluster: string, leader: string | null, term: number, commit: number,

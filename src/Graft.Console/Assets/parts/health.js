@@ -63,7 +63,7 @@ export function roleOf(node) {
  * @param {import('../core/live.js').Member} node
  */
 export function stateOf(node) {
-  const { phase, snapshot_bytes: sent = 0, snapshot_total: total = 0, lag } = node;
+  const { phase, snapshot_bytes: sent = 0, snapshot_total: total = 0, lag } = slowestOf(node);
   return !node.reachable
     ? 'down'
     : phase === 'snapshot'
@@ -87,4 +87,12 @@ export function heardOf(node) {
       : seconds === null
         ? 'unknown'
         : `${span(seconds)} ago`;
+}
+
+/**
+ * Returns a member's progress in the group in which it lags most. Under `graft run`, there are two groups.
+ * @param {import('../core/live.js').Member} node
+ */
+export function slowestOf(node) {
+  return node.application && node.application.lag > (node.lag ?? 0) ? node.application : node;
 }

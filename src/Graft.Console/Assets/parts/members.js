@@ -34,11 +34,9 @@ export function nodeLink(node) {
 export function lagOf(node, cluster) {
   // A new leader reports a match index of 0 for a node until that node first responds.
   const isUnheard = !node.reachable && node.match === 0;
-  return node.id === cluster.observed_by
-    ? Math.max(0, cluster.commit - cluster.applied)
-    : isUnheard
-      ? undefined
-      : node.lag;
+  const reported = isUnheard ? undefined : node.lag;
+  const lag = node.id === cluster.observed_by ? Math.max(0, cluster.commit - cluster.applied) : reported;
+  return node.application ? Math.max(lag ?? 0, node.application.lag) : lag;
 }
 
 /** @param {number | undefined} lag The number of recent entries that the node lacks. @param {boolean} isUp */

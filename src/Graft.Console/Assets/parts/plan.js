@@ -7,6 +7,7 @@ import { ask, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { nodeName, plural } from '../core/format.js';
 import { live, member, servingNode, withNames } from '../core/live.js';
+import { slowestOf } from './health.js';
 
 /**
  * @typedef {{ id: string, role: string }} Seat
@@ -215,8 +216,8 @@ export function transferLeadership(first) {
               nodeName(node),
               !node.reachable
                 ? 'down'
-                : node.lag
-                  ? `${plural(node.lag, 'entry', 'entries')} behind`
+                : slowestOf(node).lag
+                  ? `${plural(slowestOf(node).lag ?? 0, 'entry', 'entries')} behind`
                   : 'up to date',
             ),
           ),

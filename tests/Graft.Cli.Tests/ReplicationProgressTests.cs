@@ -1,0 +1,173 @@
+using System.Text.Json.Nodes;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Programs;
+using Graft.Server;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests the reports about members that lag in a group other than the default group.</summary>
+[Trait("Tier", "All")]
+public sealed class ReplicationProgressTests : IAsyncDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
+    private readonly List<GraftServer> _servers = [];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_servers.Select(static server => server.DisposeAsync().AsTask()));
+        _directory.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData(CatchUpPhase.CaughtUp, 10, 90_000, 50_000, false)] // Busy.
+    [InlineData(CatchUpPhase.Unheard, 0, 50_000, 50_000, false)] // Just after an election.
+    [InlineData(CatchUpPhase.CaughtUp, 10, 40_000, 40_000, false)] // The next leader's log is shorter.
+    [InlineData(CatchUpPhase.CaughtUp, 49_900, 50_000, 49_950, true)]
+    [InlineData(CatchUpPhase.Snapshot, 10, 50_000, 10, true)]
+    public async Task A_voter_lags_unless_it_reaches_the_leaders_earlier_index(
+        CatchUpPhase phase,
+        uint match,
+        uint nextLast,
+        uint nextMatch,
+        bool isLagging
+    )
+    {
+        List<NodeId> lagging = await ReplicationProgress.FindLaggingAsync(
+            View(50_000, match, phase),
+            View(7, 7),
+            () => Task.FromResult<MembersView?>(View(nextLast, nextMatch)),
+            TimeProvider.System,
+            TimeSpan.Zero
+        );
+
+        Assert.Equal(isLagging ? [new NodeId(3)] : [], lagging);
+    }
+
+    [Theory]
+    [InlineData(true, CatchUpPhase.Snapshot, 9, " 9 +3,001 ", 3001)]
+    [InlineData(false, CatchUpPhase.Snapshot, 9, " 7 +3,001 ", 3001)]
+    [InlineData(true, CatchUpPhase.Probing, 0, " - +- +- ", 0)]
+    [InlineData(false, CatchUpPhase.Unheard, 0, " 7 +0 ", 0)]
+    public void The_status_shows_the_highest_known_lag(
+        bool isPages,
+        CatchUpPhase phase,
+        uint match,
+        string row,
+        int lag
+    )
+    {
+        MembersView other = View(3010, match, phase);
+        MemberHealth vitals = isPages
+            ? MemberHealth.None with
+            {
+                Pages = other,
+            }
+            : MemberHealth.None with
+            {
+                Groups = new OtherGroups([new(new GroupId(100), other, null!)], []),
+            };
+        TableFormat shape = GraftProgram.Read(["status", "-o", "table"], new TestTerminal().Terminal).Shape;
+
+        string table = MembersText.Table(View(7, 7), vitals, shape);
+        JsonNode json = JsonNode.Parse(StatusText.Json(default, View(7, 7), vitals))!["members"]![2]!;
+
+        Assert.Matches($"n3 .*{row}", table);
+        Assert.Equal((7, 0, lag), ((int)json["index"]!, (int)json["trailsBy"]!, (int)json["maxTrailsBy"]!));
+    }
+
+    [Fact]
+    public async Task A_voter_without_the_applications_data_is_reported()
+    {
+        for (int i = 0; i < 3; i++)
+        {
+            await StartAsync(hasPages: i < 2);
+        }
+
+        GraftNode first = _servers[0].Node;
+        await OtherGroupsTests.UntilAsync(first.Group(), static view => view.Membership.IncomingVoters.Length == 3);
+        await first.CreateGroupAsync(ProgramNode.Pages, TimeSpan.FromMinutes(5), Token);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+
+        await Task.WhenAll(
+            UntilAsync(() => RunAsync("status", "--check"), "node2 has not caught up"),
+            UntilAsync(() => RunAsync("doctor"), "3 of 3 voters up; the cluster tolerates 0 failures"),
+            UntilAsync(
+                () => http.GetStringAsync(new Uri($"http://{_servers[0].Address}/api/v1/cluster"), Token),
+                "\"application\":"
+            )
+        );
+    }
+
+    // On an overloaded machine, any node can appear to be down for a while.
+    private static async Task UntilAsync(Func<Task<string>> query, string expected)
+    {
+        long began = TimeProvider.System.GetTimestamp();
+        while (await query() is var text && !text.Contains(expected, StringComparison.Ordinal))
+        {
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromMinutes(5), text);
+            await Task.Delay(100, Token);
+        }
+    }
+
+    // Three voters, of which the last has the given progress.
+    private static MembersView View(ulong last, ulong match, CatchUpPhase phase = CatchUpPhase.CaughtUp)
+    {
+        MemberView[] members = [Voter(1, last), Voter(2, last), Voter(3, match) with { Phase = phase }];
+        var membership = Membership.Of([.. members.Select(static member => member.Member)]);
+        return new MembersView(
+            new NodeId(1),
+            new Term(1),
+            default,
+            new LogIndex(last),
+            membership,
+            false,
+            [.. members]
+        );
+
+        MemberView Voter(ulong id, ulong index) =>
+            new()
+            {
+                Member = new Member(new NodeId(id), MemberRole.Voter),
+                Address = "",
+                Phase = CatchUpPhase.CaughtUp,
+                Match = new LogIndex(index),
+                Lag = last - index,
+                SilentFor = TimeSpan.Zero,
+                IsReachable = true,
+            };
+    }
+
+    private async Task<string> RunAsync(params string[] typed)
+    {
+        var terminal = new TestTerminal();
+        await terminal.RunAsync([.. typed, "-c", $"{_servers[0].Address}"]);
+        return terminal.Out;
+    }
+
+    private async Task StartAsync(bool hasPages)
+    {
+        var options = new ServerOptions
+        {
+            DataDirectory = Path.Join(_directory.FullName, $"{_servers.Count}"),
+            Name = $"node{_servers.Count}",
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = _servers.Count == 0,
+            ConfigureNode = static node =>
+                (node.SegmentBytes, node.LogCacheBytes, node.DependentGroup) = (5 << 20, 9 << 20, ProgramNode.Pages),
+        };
+        if (_servers.Count > 0)
+        {
+            options.Join.Add(_servers[0].Address);
+        }
+
+        var parts = new ServerParts
+        {
+            Machines = group => hasPages && group == ProgramNode.Pages ? new OtherGroupsTests.Idle() : null,
+            Vitals = static vitals => vitals with { Program = "site", IsProgramUp = true },
+        };
+        _servers.Add(await GraftServer.StartAsync(options, parts, Token));
+    }
+}
