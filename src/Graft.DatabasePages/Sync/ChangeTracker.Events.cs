@@ -171,12 +171,10 @@ internal sealed partial class ChangeTracker
                 OnMoved(null, path, isDirectory: true);
                 break;
             case FileEventKind.Modified:
-                DirtyPath written = Mark(path);
-                written.ModifiedAt = written.WrittenAt = _sequence;
+                OnWritten(path);
                 break;
             case FileEventKind.Closed:
-                Require(path).ClosedAt = _sequence;
-                _writers.MarkClosed(path);
+                OnClosed(path);
                 break;
             case FileEventKind.AttributesChanged:
                 Mark(path);

@@ -22,6 +22,9 @@ internal sealed class DirtyPath(TreePath path, long markedNs)
 
     internal long ClosedAt { get; set; }
 
+    /// <summary>The last close of another file between this file's last close and its next write, or 0.</summary>
+    internal long BackupClosedAt { get; set; }
+
     internal long DeletedAt { get; set; }
 
     /// <summary>The last operation that commits must wait for even if the file is open, such as an fsync.</summary>

@@ -9,6 +9,9 @@ namespace Graft.DatabasePages;
 /// </remarks>
 internal sealed class OwedFiles
 {
+    // Only this many passes of a round wait for a backup, so that constant rewrites can't hold a commit forever.
+    private const int BackupPassesMax = 3;
+
     // The inode numbers of the owed files that the previous pass and this one have missed. 0 stands for any file.
     private HashSet<ulong> _sought = [];
     private HashSet<ulong> _missed = [];
@@ -23,14 +26,16 @@ internal sealed class OwedFiles
 
     // Whether this pass has missed a file whose only copy in the tree may be at a displaced path.
     private bool _hasLost;
+    private int _passes;
 
     /// <summary>Whether the current pass has missed a file that it may owe.</summary>
     internal bool NeedsPass => _missed.Count > 0;
 
-    internal void BeginRound() => (_owedCut, _missed, _dropped) = (0, [], []);
+    internal void BeginRound() => (_owedCut, _missed, _dropped, _passes) = (0, [], [], 0);
 
     internal void BeginPass(Cut cut)
     {
+        _passes++;
         _owedCut = _owedCut == 0 ? cut.Sequence : _owedCut;
         (_previousCut, _cut, _sought, _missed, _hasLost) = (_cut, cut.Sequence, _missed, [], false);
     }
@@ -40,6 +45,19 @@ internal sealed class OwedFiles
     {
         _missed.Add(0);
         _hasLost = true;
+    }
+
+    /// <summary>Leaves a half-rewritten file to another pass, if the cut lacks the file's backup.</summary>
+    /// <param name="backupClosedAt">The result of <see cref="ChangeTracker.FindBackup"/>.</param>
+    internal bool TryPostpone(long backupClosedAt)
+    {
+        bool isPostponed = backupClosedAt > _cut && _passes <= BackupPassesMax;
+        if (isPostponed)
+        {
+            MissUnknown();
+        }
+
+        return isPostponed;
     }
 
     /// <summary>Records that the pass didn't send a path of its cut.</summary>

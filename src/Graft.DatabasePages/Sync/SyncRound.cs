@@ -159,7 +159,11 @@ internal sealed class SyncRound
         }
 
         // New names come first, so that a new hard link reaches the tree before the file's other name is overwritten.
-        foreach ((DirtyPath entry, _) in _cut.Required.OrderBy(each => FindReplaced(each.Path) is not null))
+        foreach (
+            (DirtyPath entry, _) in _cut.Required.OrderBy(each =>
+                (FindReplaced(each.Path) is not null, _tracker.FindBackup(each.Entry))
+            )
+        )
         {
             _work.Enqueue(entry);
         }
@@ -393,6 +397,7 @@ internal sealed class SyncRound
             check == ObservationCheck.Lost
             || displacedAt > _cut.Sequence
             || (exists && _sender.Held.Contradicts(seen.Path, isDirectory))
+            || (file is not null && _owed.TryPostpone(_tracker.FindBackup(seen.Entry)))
         )
         {
             _owed.Miss(seen.Entry);

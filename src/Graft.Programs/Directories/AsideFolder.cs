@@ -112,7 +112,8 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
     private static string DescribeFolder(string folder) =>
         IsUnconfirmed(folder)
             ? $"Files that weren't replicated yet when the application or this machine stopped were moved to {folder}. "
-                + "No confirmed commit depends on them. Delete that directory when you no longer need it."
+                + "If the application was rewriting a file in place, its only complete copy may be there. Delete that "
+                + "directory when you no longer need it."
             : "Files in a replicated directory were changed outside of Graft, so the cluster doesn't have them. They "
                 + $"were moved to {folder}, and the application uses the cluster's files. "
                 + "To adopt a file, copy it into the replicated directory on the machine that runs the application. "
