@@ -63,8 +63,16 @@ internal sealed class SetAsideFiles(string home)
     }
 
     /// <summary>The command that replaces the replicated database with the contents of a file.</summary>
-    internal static string RestoreCommand(string database, string file) =>
-        $"graft exec -- sqlite3 '{database}' \".restore '{file}'\"";
+    /// <remarks>
+    /// The file is often on another machine. Without <c>mode=rw</c> (https://sqlite.org/uri.html), the SQLite shell
+    /// creates a missing file, and then replaces the database with that empty one.
+    /// </remarks>
+    internal static string RestoreCommand(string database, string file)
+    {
+        string quoted = database.Replace("'", @"'\''", StringComparison.Ordinal);
+        string escaped = string.Join('/', file.Split('/').Select(Uri.EscapeDataString));
+        return $"graft exec -- sqlite3 '{quoted}' '.restore file:{escaped}?mode=rw'";
+    }
 
     /// <summary>Whether a crash interrupted a move, so that the WAL was moved but the main file wasn't.</summary>
     internal static bool IsHalfMoved(string path, string suffix) => File.Exists(NextName(path, suffix) + "-wal");
@@ -103,7 +111,7 @@ internal sealed class SetAsideFiles(string home)
             return existing;
         }
 
-        string aside = NextName(Path.Join(home, Path.GetFileName(path)), Replaced);
+        string aside = NextName(Path.Join(Path.GetFullPath(home), Path.GetFileName(path)), Replaced);
         string draft = Path.Join(home, "program-files-draft");
         try
         {

@@ -146,7 +146,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.Equal(changed, ReadBytes(Aside));
         Assert.Equal((1, _told[^1]), files.DescribeUnreplicated());
         Assert.Equal((1, _told[^1]), Open().DescribeUnreplicated());
-        Assert.Contains($".restore '{Aside}'", _told[^1], StringComparison.Ordinal);
+        Assert.Contains($".restore file:{Aside}?mode=rw", _told[^1], StringComparison.Ordinal);
         File.Delete(Aside);
         Assert.Equal((0, ""), Open().DescribeUnreplicated());
     }

@@ -1,0 +1,44 @@
+using System.Diagnostics;
+using Graft.Testing;
+
+namespace Graft.Programs.Tests;
+
+/// <summary>Runs the command that alerts suggest for adopting a database file.</summary>
+public sealed class RestoreCommandTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("graft-restore-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData("shop.db", true, "adopted")]
+    [InlineData("shop.db", false, "current")]
+    [InlineData("café's \"$1\" 100%?#.db", true, "adopted")]
+    public async Task The_database_is_replaced_only_if_the_file_is_on_this_machine(
+        string name,
+        bool exists,
+        string rows
+    )
+    {
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("sqlite3");
+        string database = Path.Join(_folder, name);
+        string script = $$"""
+            graft() { shift 2; "$@" 2> /dev/null; }
+            sqlite3 "$0" "CREATE TABLE t AS SELECT 'current'"
+            sqlite3 "$0{{(exists ? ".aside" : ".other")}}" "CREATE TABLE t AS SELECT 'adopted'"
+            {{SetAsideFiles.RestoreCommand(database, database + ".aside")}}
+            sqlite3 "$0" "SELECT * FROM t"
+            """;
+
+        using Process shell = Process.Start(
+            new ProcessStartInfo("sh", ["-c", script, database])
+            {
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
+        )!;
+
+        Assert.Equal(rows + "\n", await shell.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken));
+    }
+}
