@@ -85,7 +85,7 @@ public sealed class FailureTests
     [InlineData(ReadConsistencyKind.Linearizable, false, 2, 3)]
     [InlineData(ReadConsistencyKind.Linearizable, false, 1)]
     [InlineData(ReadConsistencyKind.Local, true, 2)]
-    [InlineData(null, true, 1, 2, 3)]
+    [InlineData(null, false, 1, 2, 3)]
     public void An_unfinished_read_is_a_timeout_unless_it_needs_a_leader_and_has_none(
         ReadConsistencyKind? level,
         bool isTimeout,

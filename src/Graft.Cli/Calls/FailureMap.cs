@@ -44,6 +44,16 @@ internal static class FailureMap
                 };
             case UnknownOutcomeException unknown:
                 return OfUnknown(unknown, kind, timeout, status);
+            case ReadFailedException { Reason: RejectReason.TimedOut, UnfinishedLevel: null } interrupted
+                when seen is not null && HasLeader(seen):
+                // A node failed, or an outage has just ended. Scripts rely on this exit code to retry.
+                return new Failure(FailureCode.NoQuorum, "the read was interrupted")
+                {
+                    Facts = [NodeNames.In(Detail(interrupted), seen), "the cluster has a leader; retry the read"],
+                    Outcome = unchanged,
+                    IsRetryable = true,
+                    Hints = [status],
+                };
             case ReadFailedException { Reason: RejectReason.TimedOut } slow
                 when seen is not null && (slow.UnfinishedLevel == ReadConsistencyKind.Local || HasLeader(seen)):
                 return new Failure(FailureCode.Error, "the read did not finish in time")
