@@ -47,6 +47,32 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("absent")]
+    [InlineData("learner")]
+    [InlineData("silent")]
+    public async Task A_voter_lags_while_it_does_not_count_toward_the_page_groups_quorum(string state)
+    {
+        MembersView pages = View(9, 9);
+        MemberView[] third = state switch
+        {
+            "learner" => [pages.Members[2] with { Member = new Member(new NodeId(3), MemberRole.Learner) }],
+            "silent" => [pages.Members[2] with { IsReachable = false, SilentFor = TimeSpan.FromMinutes(1) }],
+            _ => [],
+        };
+        pages = pages with { Members = [.. pages.Members[..2], .. third] };
+
+        List<NodeId> lagging = await ReplicationProgress.FindLaggingAsync(
+            pages,
+            View(7, 7),
+            () => Task.FromResult<MembersView?>(pages),
+            TimeProvider.System,
+            TimeSpan.Zero
+        );
+
+        Assert.Equal([new NodeId(3)], lagging);
+    }
+
+    [Theory]
     [InlineData(true, CatchUpPhase.Snapshot, 9, " 9 +3,001 ", 3001)]
     [InlineData(false, CatchUpPhase.Snapshot, 9, " 7 +3,001 ", 3001)]
     [InlineData(true, CatchUpPhase.Probing, 0, " - +- +- ", 0)]

@@ -16,7 +16,7 @@ public sealed class DiagnosisTests : IAsyncDisposable
         await _nodes.StartAsync(3);
         string[] peer = ["-c", _nodes.Addresses[0]];
         await _nodes.ExpectAsync(0, ["command", "CREATE TABLE t(x); INSERT INTO t VALUES ('looked for')", .. peer]);
-        GraftCommand well = await _nodes.ExpectAsync(0, ["doctor", "--strict", "--backup-age", "off", .. peer]);
+        GraftCommand well = await _nodes.UntilAsync(0, ["doctor", "--strict", "--backup-age", "off", .. peer]);
         Assert.Contains("3 of 3 voters up; the cluster tolerates 1 failure", well.Out, StringComparison.Ordinal);
         Assert.EndsWith("0 warnings, 0 failures\n", well.Out, StringComparison.Ordinal);
 

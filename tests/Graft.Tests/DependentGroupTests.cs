@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Tests;
 
@@ -26,6 +27,20 @@ public sealed class DependentGroupTests
             );
 
             Assert.Equal(world.Nodes[current].Id, world.Nodes[current].Group().Leader);
+        });
+
+    [Theory]
+    [InlineData("b", "c")]
+    [InlineData("c", "b")]
+    public void A_demoted_leader_is_succeeded_by_the_voter_that_has_caught_up(string lagging, string current) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging);
+            GraftGroup group = world.Nodes[current].Group();
+
+            await group.Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id)));
+
+            Assert.Equal(world.Nodes[current].Id, group.Leader);
         });
 
     [Fact]

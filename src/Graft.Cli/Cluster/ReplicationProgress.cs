@@ -116,9 +116,15 @@ internal static class ReplicationProgress
 
         return lagging;
 
-        // A later leader may have a shorter log.
+        // A new machine votes in the page group only after it has applied the log. A later leader may have a shorter
+        // log.
         bool IsBehind(MembersView view, NodeId node) =>
-            node != view.Leader && view.Find(node) is { Lag: > 0 } member && member.Match < first.Last;
+            node != view.Leader
+            && (
+                view.Find(node) is not { Member.IsVoter: true } member
+                || !ClusterHealth.IsUp(view, member)
+                || (member.Lag > 0 && member.Match < first.Last)
+            );
     }
 
     // A node forwards the call to the group's leader, but only if the node belongs to the group.

@@ -156,6 +156,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
         if (plan.Successor is { } successor)
         {
+            successor = await Transfers.ReviseSuccessorAsync(group, successor, plan.After);
             await HandOverAsync(group, plan, successor, deadline - clock.Now);
         }
 

@@ -13,11 +13,33 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
 
     /// <inheritdoc cref="Leadership.TransferAsync"/>
     internal Task<TransferResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan timeout, bool isLeaving) =>
-        group.Id == GroupRegistry.First
-        && dependentId is { } id
-        && runtime.Find(id) is { View.Role: Role.Leader } dependent
+        FindLedDependent(group) is { } dependent
             ? TransferAsync(group, dependent, target, timeout, isLeaving)
             : group.TransferAsync(target, timeout, isLeaving);
+
+    /// <summary>Replaces a plan's successor if another voter has more of the dependent group's log.</summary>
+    internal async ValueTask<NodeId> ReviseSuccessorAsync(GroupActor group, NodeId planned, Membership after)
+    {
+        if (
+            FindLedDependent(group) is not { } dependent
+            || await dependent.FindSuccessorAsync() is not { } preferred
+            || after.Find(preferred) is not { Role: MemberRole.Voter }
+        )
+        {
+            return planned;
+        }
+
+        RaftStatus status = await dependent.StatusAsync();
+        return MatchOf(preferred) > MatchOf(planned) ? preferred : planned;
+
+        LogIndex MatchOf(NodeId node) =>
+            status.Members.Where(each => each.Member.Id == node).Select(static each => each.Match).FirstOrDefault();
+    }
+
+    private GroupActor? FindLedDependent(GroupActor group) =>
+        group.Id == GroupRegistry.First && dependentId is { } id && runtime.Find(id) is { View.Role: Role.Leader } led
+            ? led
+            : null;
 
     private async Task<TransferResult> TransferAsync(
         GroupActor group,

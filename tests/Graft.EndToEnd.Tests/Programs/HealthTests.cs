@@ -76,7 +76,13 @@ public sealed class HealthTests : IAsyncDisposable
             Logged(standby, "The health check failed 5 times in a row: GET /up returned status 500.")
         );
         await WaitUntilUpAsync([.. _machines.Where(machine => machine != standby)]);
-        Assert.Equal(0, (await GraftAsync(_root, "status", "--check", "-c", _nodes[0])).Code);
+
+        // The check also waits for the followers, but only for a few seconds.
+        do
+        {
+            check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
+        } while (check.Out.Contains("has not caught up", StringComparison.Ordinal));
+        Assert.Equal(0, check.Code);
     }
 
     private static bool Logged(ProgramMachine machine, string text) =>
