@@ -46,7 +46,9 @@ public sealed class WriteQueueTests : IAsyncLifetime
             body
         );
 
-        Assert.Equal($"{_server.Server.Node.Group().Applied.Value}", HttpCaller.Header(answer, "X-Graft-Index"));
+        // The response can precede the update of GraftGroup.Applied, but a status query runs after that turn.
+        GroupStatus status = await _server.Server.Node.Group().StatusAsync();
+        Assert.Equal($"{status.Applied.Value}", HttpCaller.Header(answer, "X-Graft-Index"));
     }
 
     [Fact]

@@ -934,11 +934,14 @@ public sealed class SqliteServerTests : IAsyncLifetime
             );
             await slow.ReceiveAsync(new byte[100], TestContext.Current.CancellationToken);
 
-            Assert.StartsWith(
-                "503 responses in progress are using too much memory",
-                await server.Client.PostAsync("/db/query?timeout=200ms", Long),
-                StringComparison.Ordinal
-            );
+            // On a busy machine, the short timeout can expire before the query has started.
+            string refusal;
+            do
+            {
+                refusal = await server.Client.PostAsync("/db/query?timeout=200ms", Long);
+            } while (refusal.StartsWith("503 The read timed out", StringComparison.Ordinal));
+
+            Assert.StartsWith("503 responses in progress are using too much memory", refusal, StringComparison.Ordinal);
             Assert.StartsWith(
                 "200 ",
                 await server.Client.PostAsync("/db/query", """["SELECT 1"]"""),
