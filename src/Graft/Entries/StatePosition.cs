@@ -20,4 +20,11 @@ internal readonly record struct StatePosition(EntryId Applied, LogIndex Durable,
     /// at that entry, although <see cref="Applied"/> advances.
     /// </summary>
     internal EntryId? BeforeParts { get; init; }
+
+    /// <summary>Returns the position after a report from the applier.</summary>
+    /// <remarks>The report of a capture can arrive after that of a later batch, and must not undo that batch.</remarks>
+    /// <param name="reported">The reported position.</param>
+    /// <param name="applied">The highest index that is known to be applied.</param>
+    internal StatePosition Merge(StatePosition reported, LogIndex applied) =>
+        reported.Applied.Index >= applied ? reported : this with { Durable = reported.Durable };
 }

@@ -409,15 +409,7 @@ internal sealed class ApplyPipeline
     /// <summary>Records the state's new position.</summary>
     internal void Reach(StatePosition position)
     {
-        // The report of a capture can arrive after that of a later batch.
-        _reached =
-            position.Applied.Index >= Applied
-                ? position
-                : position with
-                {
-                    LastExecution = _reached.LastExecution,
-                    BeforeParts = _reached.BeforeParts,
-                };
+        _reached = _reached.Merge(position, Applied);
         Applied = LogIndex.Max(Applied, position.Applied.Index);
         Sessions.Reach(position.SessionClock);
     }

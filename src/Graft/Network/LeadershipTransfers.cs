@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>Starts leadership transfers, taking the node's dependent group into account.</summary>
 /// <remarks>
 /// The dependent group follows the default group's leader, and its host is unavailable until that node has caught up.
-/// The default group may be idle, so a member's progress in it is no evidence of that.
+/// The default group may be idle, so a member's progress in that group doesn't show whether it has.
 /// </remarks>
 internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependentId)
 {
