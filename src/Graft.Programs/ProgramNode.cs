@@ -161,6 +161,7 @@ internal sealed class ProgramNode : IAsyncDisposable
             {
                 DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
                 IsNewerDatabase = name => _files.TryPrepareImport(name, _machine.Tree, _stop.Token),
+                DatabaseImported = _files.ConfirmImport,
             };
         }
 

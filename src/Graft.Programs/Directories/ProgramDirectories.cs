@@ -87,6 +87,9 @@ internal sealed class ProgramDirectories : IDisposable
     /// <summary>Returns whether the local file of a database in the tree continues the replicated version.</summary>
     internal Func<string, bool> IsNewerDatabase { get; set; } = static _ => false;
 
+    /// <summary>Called when a database that <see cref="IsNewerDatabase"/> accepted has been imported.</summary>
+    internal Action<string> DatabaseImported { get; set; } = static _ => { };
+
     /// <summary>This node's replica.</summary>
     internal ITreeReader Tree => _context.Tree;
 
@@ -248,6 +251,7 @@ internal sealed class ProgramDirectories : IDisposable
                         .Where(path => context.Roots.Contains(path.Root) && IsNewerDatabase(path.ToString())),
                 ];
                 await DirectoryImport.RunAsync(context with { NewerDatabases = newer }, run, moves, cancellation);
+                Array.ForEach(newer, path => DatabaseImported(path.ToString()));
                 return true;
             });
         }

@@ -29,6 +29,7 @@ internal sealed class ProgramFiles : IDisposable
     private readonly SetAsideFiles _aside;
     private readonly ConcurrentDictionary<string, (ProgramDatabase Database, ReplicatedContent Content)> _contents =
         new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, SetAsideFile> _imports = new(StringComparer.Ordinal);
     private readonly string _recordsPath;
     private readonly MachineBoot _boot;
     private readonly ITimer _heartbeat;
@@ -258,8 +259,17 @@ internal sealed class ProgramFiles : IDisposable
             return false;
         }
 
-        _warn(SetAsideFiles.Describe(_aside.Save(path, replica, replicated, cancellation)));
+        _imports[name] = _aside.Save(path, replica, replicated, cancellation);
         return true;
+    }
+
+    /// <summary>Reports that a database that <see cref="TryPrepareImport"/> accepted has been imported.</summary>
+    internal void ConfirmImport(string name)
+    {
+        if (_imports.TryRemove(name, out SetAsideFile? saved))
+        {
+            _warn(SetAsideFiles.Describe(_aside.ConfirmImport(saved)));
+        }
     }
 
     /// <summary>Ends a run. Call this after all of the run's processes have exited.</summary>

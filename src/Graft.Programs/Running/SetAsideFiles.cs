@@ -14,11 +14,13 @@ internal sealed class SetAsideFiles(string home)
     /// <summary>The suffix of a file that changed after this node last replicated it.</summary>
     internal const string NotReplicated = ".not-replicated";
 
-    // The suffix of a copy of a replicated database that an import has replaced.
+    // The suffix of a copy of a replicated database that was saved before an import.
     private const string Replaced = ".replaced";
 
-    // A file that lists the paths of the files that were moved aside, one per line. The path of a saved copy is
-    // followed by a NUL character and the path of its database.
+    private const string Imported = "imported";
+
+    // A file that lists the paths of the files that were moved aside, one per line. The line of a saved copy has more
+    // fields, separated by NUL characters: the path of its database, and "imported" once the import has completed.
     private readonly string _list = Path.Join(home, "program-files-aside");
 
     /// <summary>The files that were moved aside and still exist.</summary>
@@ -29,7 +31,12 @@ internal sealed class SetAsideFiles(string home)
                 .Select(static line => line.Split('\0'))
                 .GroupBy(static fields => fields[0], StringComparer.Ordinal)
                 .Where(static lines => File.Exists(lines.Key))
-                .Select(static lines => new SetAsideFile(lines.Key, lines.Last().ElementAtOrDefault(1))),
+                .Select(static lines => lines.Last())
+                .Select(static fields => new SetAsideFile(
+                    fields[0],
+                    fields.ElementAtOrDefault(1),
+                    fields is [_, _, Imported]
+                )),
         ];
 
     /// <summary>Returns a message that explains why a file was moved aside and how to restore from that file.</summary>
@@ -38,9 +45,14 @@ internal sealed class SetAsideFiles(string home)
         string aside = file.Path;
         if (file.CopyOf is { } database)
         {
-            return $"{database} changed while its directory wasn't replicated, and replaces the cluster's version, "
-                + $"which was saved as {aside}. To go back to that version, run this command on the machine that runs "
-                + $"the application: {RestoreCommand(database, aside)}. Delete the file when you no longer need it.";
+            string outcome = file.IsImported
+                ? "and has replaced the cluster's version"
+                : "and Graft started to import it. That attempt has not finished, or was interrupted, so check whether "
+                    + "the application has the changes";
+            return $"{database} changed while its directory wasn't replicated, {outcome}. The cluster's earlier "
+                + $"version was saved as {aside}. To go back to that version, run this command on the machine that "
+                + $"runs the application: {RestoreCommand(database, aside)}. "
+                + "Delete the file when you no longer need it.";
         }
 
         int suffix = Math.Max(
@@ -108,7 +120,7 @@ internal sealed class SetAsideFiles(string home)
     {
         if (Array.Find(Find(), IsCopy) is { } existing)
         {
-            return existing;
+            return existing.IsImported ? Record(existing with { IsImported = false }) : existing;
         }
 
         string aside = NextName(Path.Join(Path.GetFullPath(home), Path.GetFileName(path)), Replaced);
@@ -116,18 +128,26 @@ internal sealed class SetAsideFiles(string home)
         try
         {
             Write(draft, database, cancellation);
-            File.AppendAllLines(_list, [$"{aside}\0{path}"]);
+            SetAsideFile saved = Record(new SetAsideFile(aside, path));
             File.Move(draft, aside);
+            return saved;
         }
         finally
         {
             File.Delete(draft);
         }
 
-        return new SetAsideFile(aside, path);
-
         bool IsCopy(SetAsideFile saved) =>
             saved.CopyOf == path && ContentDigest.Compute(saved.Path, hashes: null, cancellation) == digest;
+    }
+
+    /// <summary>Records that the import for which a copy was saved has completed.</summary>
+    internal SetAsideFile ConfirmImport(SetAsideFile saved) => Record(saved with { IsImported = true });
+
+    private SetAsideFile Record(SetAsideFile saved)
+    {
+        File.AppendAllLines(_list, [$"{saved.Path}\0{saved.CopyOf}\0{(saved.IsImported ? Imported : "")}"]);
+        return saved;
     }
 
     private static void Write(string path, ITreeContent database, CancellationToken cancellation)
@@ -167,4 +187,5 @@ internal sealed class SetAsideFiles(string home)
 /// <summary>A database file that was moved aside or saved.</summary>
 /// <param name="Path">The file's present path.</param>
 /// <param name="CopyOf">The path of the database whose replicated version was saved. Null for a moved file.</param>
-internal sealed record SetAsideFile(string Path, string? CopyOf);
+/// <param name="IsImported">Whether the import for which the copy was saved is known to have completed.</param>
+internal sealed record SetAsideFile(string Path, string? CopyOf, bool IsImported = false);

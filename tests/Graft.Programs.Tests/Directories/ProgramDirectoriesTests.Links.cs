@@ -89,8 +89,11 @@ public sealed partial class ProgramDirectoriesTests
         _first.Write("app.db", "while dropped");
         _first.Write("app.db-wal", "its last commits");
         _first.Directories.IsNewerDatabase = name => isNewer && name == "data/app.db";
+        List<string> imported = [];
+        _first.Directories.DatabaseImported = name => imported.Add($"{name}: {ReadTree("app.db")}");
         await _first.StartAsync();
 
+        Assert.Equal(isNewer ? ["data/app.db: while dropped"] : [], imported);
         Assert.Equal(isNewer ? ["app.db File", "app.db-wal File"] : ["app.db Database"], ListTree());
         Assert.Equal(isNewer, ReadTree("app.db") == "while dropped");
     }

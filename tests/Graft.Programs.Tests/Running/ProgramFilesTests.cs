@@ -415,6 +415,15 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         string saved = Path.Join(_folder.FullName, "app.db.replaced");
         Assert.Equal(isNewer ? page : null, File.Exists(saved) ? ReadBytes(saved) : null);
         Assert.Equal(isNewer, files.DescribeUnreplicated().Notes.Contains(saved, StringComparison.Ordinal));
+
+        // Only a completed import is reported as such, also after a restart.
+        Assert.Equal((isNewer, false), (IsReported("has not finished"), IsReported("has replaced")));
+        files.ConfirmImport(Name);
+        Assert.Equal((false, isNewer), (IsReported("has not finished"), IsReported("has replaced")));
+        files.TryPrepareImport(Name, _machine.Tree, TestContext.Current.CancellationToken);
+        Assert.False(IsReported("has replaced"));
+
+        bool IsReported(string text) => Open().DescribeUnreplicated().Notes.Contains(text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -456,6 +465,7 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         {
             WriteBytes(Locate(name), Transaction.DrawFirstPage(_random, 1));
             Assert.True(files.TryPrepareImport(name, _machine.Tree, TestContext.Current.CancellationToken));
+            files.ConfirmImport(name);
         }
     }
 
