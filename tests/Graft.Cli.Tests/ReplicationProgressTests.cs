@@ -35,7 +35,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         bool isLagging
     )
     {
-        List<NodeId> lagging = await ReplicationProgress.FindLaggingAsync(
+        List<NodeId>? lagging = await ReplicationProgress.FindLaggingAsync(
             View(50_000, match, phase),
             View(7, 7),
             () => Task.FromResult<MembersView?>(View(nextLast, nextMatch)),
@@ -44,6 +44,89 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         );
 
         Assert.Equal(isLagging ? [new NodeId(3)] : [], lagging);
+    }
+
+    [Fact]
+    public async Task The_lag_is_unknown_if_the_leader_stops_responding()
+    {
+        List<NodeId>? lagging = await ReplicationProgress.FindLaggingAsync(
+            View(50, 49),
+            View(7, 7),
+            static () => Task.FromResult<MembersView?>(null),
+            TimeProvider.System,
+            TimeSpan.Zero
+        );
+
+        Assert.Null(lagging);
+    }
+
+    [Fact]
+    public async Task The_wait_ends_when_the_lagging_voter_goes_down()
+    {
+        MembersView first = View(50, 49);
+        var views = new Queue<MembersView?>([
+            null,
+            first with
+            {
+                Members = [.. first.Members[..2], first.Members[2] with { IsReachable = false }],
+            },
+        ]);
+
+        List<NodeId>? lagging = await ReplicationProgress.FindLaggingAsync(
+            first,
+            first,
+            () => Task.FromResult(views.Dequeue()),
+            TimeProvider.System,
+            TimeSpan.MaxValue
+        );
+
+        Assert.Equal([new NodeId(3)], lagging);
+    }
+
+    [Fact]
+    public void Every_format_says_that_the_lag_is_unknown()
+    {
+        MemberHealth vitals = MemberHealth.None with { IsLagUnknown = true };
+        TableFormat shape = GraftProgram.Read(["status", "-o", "table"], new TestTerminal().Terminal).Shape;
+
+        Assert.Matches("^.*lag is unknown", StatusText.ForPeople(default, View(7, 7), vitals, shape));
+        Assert.EndsWith(" lag=unknown", StatusText.Line(default, View(7, 7), vitals), StringComparison.Ordinal);
+        Assert.True((bool?)JsonNode.Parse(StatusText.Json(default, View(7, 7), vitals))!["lagUnknown"]);
+    }
+
+    [Fact]
+    public void A_watch_does_not_announce_a_lagging_voter_as_caught_up()
+    {
+        MembersView view = View(7, 7);
+        var changes = new ClusterChanges(static node => node.ToString());
+        Assert.Single(changes.Observe(default, view));
+        changes.Await("n3");
+
+        Assert.Empty(changes.Observe(default, view, MemberHealth.None with { Lagging = [view.Members[2]] }));
+        Assert.Empty(changes.Observe(default, view, MemberHealth.None with { IsLagUnknown = true }));
+        Assert.Matches("^n3 is back", Assert.Single(changes.Observe(default, view, MemberHealth.None)));
+    }
+
+    [Fact]
+    public void The_console_compares_a_voter_with_the_leaders_earlier_index()
+    {
+        TimeSpan now = TimeSpan.Zero;
+        var history = new LagHistory();
+
+        Assert.False(IsLagging(View(100, 10)));
+        Assert.False(IsLagging(View(200, 50)));
+        Assert.True(IsLagging(View(300, 99)));
+        Assert.True(IsLagging(View(400, 199))); // Steadily behind.
+        Assert.False(IsLagging(View(90_000, 300))); // Busy.
+        Assert.False(IsLagging(View(90_000, 0, CatchUpPhase.Probing) with { Term = new Term(2) }));
+        Assert.True(IsLagging(View(90_000, 0, CatchUpPhase.Snapshot) with { Term = new Term(2) }));
+
+        bool IsLagging(MembersView view)
+        {
+            now += TimeSpan.FromSeconds(3);
+            history.Record(view, now);
+            return history.IsLagging(view, new NodeId(3));
+        }
     }
 
     [Theory]
@@ -61,7 +144,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         };
         pages = pages with { Members = [.. pages.Members[..2], .. third] };
 
-        List<NodeId> lagging = await ReplicationProgress.FindLaggingAsync(
+        List<NodeId>? lagging = await ReplicationProgress.FindLaggingAsync(
             pages,
             View(7, 7),
             () => Task.FromResult<MembersView?>(pages),
@@ -121,17 +204,28 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
             UntilAsync(() => RunAsync("status", "--check"), "node2 has not caught up"),
             UntilAsync(() => RunAsync("doctor"), "3 of 3 voters up; the cluster tolerates 0 failures"),
             UntilAsync(
-                () => http.GetStringAsync(new Uri($"http://{_servers[0].Address}/api/v1/cluster"), Token),
-                "\"application\":"
-            )
+                () => RunAsync("status", "-o", "table"),
+                "DEGRADED  3/3 voters up, tolerates 0 failures",
+                "node2 has not caught up"
+            ),
+            UntilReportedAsync("cluster"),
+            UntilReportedAsync("cluster?scope=all")
         );
+
+        Task UntilReportedAsync(string route) =>
+            UntilAsync(
+                () => http.GetStringAsync(new Uri($"http://{_servers[0].Address}/api/v1/{route}"), Token),
+                "\"application\":",
+                "\"health\":\"DEGRADED\",\"can_lose\":0",
+                "node2 has not caught up"
+            );
     }
 
     // On an overloaded machine, any node can appear to be down for a while.
-    private static async Task UntilAsync(Func<Task<string>> query, string expected)
+    private static async Task UntilAsync(Func<Task<string>> query, params string[] expected)
     {
         long began = TimeProvider.System.GetTimestamp();
-        while (await query() is var text && !text.Contains(expected, StringComparison.Ordinal))
+        while (await query() is var text && !expected.All(part => text.Contains(part, StringComparison.Ordinal)))
         {
             Assert.True(TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromMinutes(5), text);
             await Task.Delay(100, Token);

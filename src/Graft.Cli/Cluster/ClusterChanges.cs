@@ -27,8 +27,10 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
 
     /// <param name="now">The time of the poll.</param>
     /// <param name="view">The leader's response, or null if no leader responded.</param>
-    internal IEnumerable<string> Observe(DateTimeOffset now, MembersView? view)
+    /// <param name="vitals">The members' health, if it was queried.</param>
+    internal IEnumerable<string> Observe(DateTimeOffset now, MembersView? view, MemberHealth? vitals = null)
     {
+        vitals ??= MemberHealth.None;
         if (view is null)
         {
             if (_leadership is { } last && !_isLost)
@@ -53,16 +55,16 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
         foreach (MemberView member in view.Members)
         {
             bool isUp = ClusterHealth.IsUp(view, member);
+            bool hasCaughtUp =
+                member.Lag == 0 && !vitals.IsLagUnknown && !vitals.Lagging.Any(each => each.Node == member.Node);
             if (!isUp && member.SilentFor > TimeSpan.Zero && _down.Add(member.Node))
             {
-                yield return $"{nameOf(member.Node)} is not responding{HealthSuffix(view)}";
+                yield return $"{nameOf(member.Node)} is not responding ({ClusterHealth.Of(view, vitals)})";
             }
-            else if (isUp && member.Lag == 0 && (_down.Remove(member.Node) | _awaited.Remove(member.Node.ToString())))
+            else if (isUp && hasCaughtUp && (_down.Remove(member.Node) | _awaited.Remove(member.Node.ToString())))
             {
-                yield return $"{nameOf(member.Node)} is back and has caught up{HealthSuffix(view)}";
+                yield return $"{nameOf(member.Node)} is back and has caught up ({ClusterHealth.Of(view, vitals)})";
             }
         }
     }
-
-    private static string HealthSuffix(MembersView view) => $" ({ClusterHealth.Of(view)})";
 }

@@ -35,8 +35,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// Whether a member responds. A new leader gives every member a grace period, but a member not yet heard from does
     /// not count as up: a rolling restart would otherwise move on too early.
     /// </summary>
-    internal static bool IsUp(MembersView view, MemberView member) =>
-        member.Node == view.Leader || (member.IsReachable && member.Phase != CatchUpPhase.Unheard);
+    internal static bool IsUp(MembersView view, MemberView member) => view.IsUp(member);
 
     /// <summary>Computes the cluster's health, including the state that each member reports.</summary>
     internal static ClusterHealth Of(MembersView view, MemberHealth vitals)

@@ -24,10 +24,10 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>The view of the page group's leader under <c>graft run</c>, or null.</summary>
     internal MembersView? Pages { get; init; }
 
-    /// <summary>Whether the query for <see cref="Pages"/> failed although the application is up.</summary>
-    internal bool ArePagesUnknown { get; init; }
+    /// <summary>Whether <see cref="Lagging"/> may be incomplete, because a leader didn't respond.</summary>
+    internal bool IsLagUnknown { get; init; }
 
-    /// <summary>The voters that are up but haven't caught up in some group. Only checks determine this.</summary>
+    /// <summary>The voters that are up but haven't caught up in some group.</summary>
     internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
 
     /// <summary>

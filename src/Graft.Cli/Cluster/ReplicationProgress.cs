@@ -7,9 +7,8 @@ namespace Graft.Cli;
 /// <summary>Queries how far the members have replicated each of a cluster's Raft groups.</summary>
 internal static class ReplicationProgress
 {
-    internal const string PagesUnknown = "the replication lag of the application's data is unknown";
+    internal const string LagUnknown = "the replication lag is unknown";
 
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan BriefTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -18,7 +17,8 @@ internal static class ReplicationProgress
         Invocation run,
         MembersView view,
         MemberHealth vitals,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        TimeSpan? limit = null
     )
     {
         if (vitals.Program is not { } program)
@@ -27,9 +27,9 @@ internal static class ReplicationProgress
         }
 
         // Unless the application is up, the group may have no leader, or may not exist yet.
-        TimeSpan timeout = program.IsHealthy ? run.Timeout : BriefTimeout;
+        TimeSpan timeout = program.IsHealthy ? Limit(run, limit) : BriefTimeout;
         MembersView? pages = await TryListAsync(run, view, ProgramNode.Pages, timeout, cancellation);
-        return vitals with { Pages = pages, ArePagesUnknown = pages is null && program.IsHealthy };
+        return vitals with { Pages = pages, IsLagUnknown = pages is null && program.IsHealthy };
     }
 
     /// <summary>Adds <see cref="MemberHealth.Lagging"/>, which takes a few seconds if there is such a voter.</summary>
@@ -37,28 +37,33 @@ internal static class ReplicationProgress
         Invocation run,
         MembersView view,
         MemberHealth vitals,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        TimeSpan? limit = null
     )
     {
         using var calls = new SemaphoreSlim(OtherGroups.CallsMax);
         TimeProvider time = run.Terminal.Time;
-        TimeSpan timeout = run.Timeout < CatchUpTimeout ? run.Timeout : CatchUpTimeout;
+        TimeSpan timeout = Limit(run, limit ?? MembersView.CatchUpTimeout);
 
         // A voter that is down is reported as such, except in the page group, where it counts as lagging.
-        List<Task<List<NodeId>>> queries = [FindAsync(GraftNode.DefaultGroup, view, view)];
+        List<Task<List<NodeId>?>> queries = [FindAsync(GraftNode.DefaultGroup, view, view)];
         queries.AddRange(vitals.Groups.Led.Select(row => FindAsync(row.Id, row.View, row.View)));
         if (vitals.Pages is { } pages)
         {
             queries.Add(FindAsync(ProgramNode.Pages, pages, view));
         }
 
-        List<NodeId>[] found = await Task.WhenAll(queries);
+        List<NodeId>?[] found = await Task.WhenAll(queries);
         return vitals with
         {
-            Lagging = [.. view.Members.Where(member => Array.Exists(found, nodes => nodes.Contains(member.Node)))],
+            Lagging =
+            [
+                .. view.Members.Where(member => Array.Exists(found, nodes => nodes?.Contains(member.Node) == true)),
+            ],
+            IsLagUnknown = vitals.IsLagUnknown || Array.Exists(found, static nodes => nodes is null),
         };
 
-        Task<List<NodeId>> FindAsync(GroupId group, MembersView first, MembersView voters) =>
+        Task<List<NodeId>?> FindAsync(GroupId group, MembersView first, MembersView voters) =>
             FindLaggingAsync(first, voters, () => RefreshAsync(group), time, timeout);
 
         async Task<MembersView?> RefreshAsync(GroupId group)
@@ -87,7 +92,8 @@ internal static class ReplicationProgress
     /// <param name="refresh">Pauses, and returns a newer view, or null if the leader doesn't respond.</param>
     /// <param name="time">The clock.</param>
     /// <param name="timeout">How long the voters may take.</param>
-    internal static async Task<List<NodeId>> FindLaggingAsync(
+    /// <returns>Null if the leader didn't respond at the end, so that the voters' progress is unknown.</returns>
+    internal static async Task<List<NodeId>?> FindLaggingAsync(
         MembersView first,
         MembersView voters,
         Func<Task<MembersView?>> refresh,
@@ -100,7 +106,7 @@ internal static class ReplicationProgress
         [
             .. from member in voters.Members
             where member.Member is { IsVoter: true, IsWitness: false } && ClusterHealth.IsUp(voters, member)
-            where IsBehind(first, member.Node)
+            where !first.HasCaughtUp(member.Node, first.Last)
             select member.Node,
         ];
 
@@ -110,22 +116,23 @@ internal static class ReplicationProgress
             isLast = time.GetElapsedTime(began) >= timeout;
             if (await refresh() is { } next)
             {
-                lagging.RemoveAll(node => !IsBehind(next, node));
+                lagging.RemoveAll(node => next.HasCaughtUp(node, first.Last));
+
+                // Don't wait for voters that have gone down since the first view.
+                isLast |= lagging.TrueForAll(node =>
+                    first.Find(node) is { IsReachable: true } && next.Find(node) is { IsReachable: false }
+                );
+            }
+            else if (isLast)
+            {
+                return null;
             }
         }
 
         return lagging;
-
-        // A new machine votes in the page group only after it has applied the log. A later leader may have a shorter
-        // log.
-        bool IsBehind(MembersView view, NodeId node) =>
-            node != view.Leader
-            && (
-                view.Find(node) is not { Member.IsVoter: true } member
-                || !ClusterHealth.IsUp(view, member)
-                || (member.Lag > 0 && member.Match < first.Last)
-            );
     }
+
+    private static TimeSpan Limit(Invocation run, TimeSpan? limit) => limit < run.Timeout ? limit.Value : run.Timeout;
 
     // A node forwards the call to the group's leader, but only if the node belongs to the group.
     private static async Task<MembersView?> TryListAsync(

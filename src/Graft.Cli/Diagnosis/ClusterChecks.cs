@@ -66,9 +66,9 @@ internal static class ClusterChecks
             }
 
             AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, groups, vitals.Lagging);
-            if (vitals.ArePagesUnknown)
+            if (vitals.IsLagUnknown)
             {
-                checks.Add(CheckLevel.Warn, ReplicationProgress.PagesUnknown, "no leader responded; check again");
+                checks.Add(CheckLevel.Warn, ReplicationProgress.LagUnknown, "no leader responded; check again");
             }
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)

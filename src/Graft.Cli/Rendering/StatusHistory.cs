@@ -29,10 +29,11 @@ internal sealed class StatusHistory
 
     /// <param name="now">The time of the poll.</param>
     /// <param name="view">The leader's response, or null if no leader responded.</param>
-    internal void Record(DateTimeOffset now, MembersView? view)
+    /// <param name="vitals">The members' health, if it was queried.</param>
+    internal void Record(DateTimeOffset now, MembersView? view, MemberHealth? vitals = null)
     {
         _view = view ?? _view;
-        foreach (string line in _leaders.Observe(now, view))
+        foreach (string line in _leaders.Observe(now, view, vitals))
         {
             Keep(_events, $"{now.ToLocalTime().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}", EventsMax);
         }

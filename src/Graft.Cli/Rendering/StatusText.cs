@@ -29,10 +29,17 @@ internal static class StatusText
             : HealthFormatter.OtherCluster(view, vitals) is { Length: > 0 } other ? other
             : Advice(view, commandSuffix) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
-        string scope = vitals.WhyGroupsUnknown is null ? "" : " (default group only)";
+        string scope =
+            vitals.WhyGroupsUnknown is not null ? " (default group only)"
+            : vitals.IsLagUnknown ? $" ({ReplicationProgress.LagUnknown})"
+            : "";
         return $"{cluster}  {ClusterHealth.Of(view, vitals)}{scope}\n\n{MembersText.Table(view, vitals, shape)}\n"
-            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Groups(view, vitals, commandSuffix)}{advice}";
+            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Lagging(vitals)}"
+            + $"{Groups(view, vitals, commandSuffix)}{advice}";
     }
+
+    private static string Lagging(MemberHealth vitals) =>
+        string.Concat(vitals.Lagging.Select(static member => $"{NodeNames.Name(member)} has not caught up\n"));
 
     private static string Groups(MembersView view, MemberHealth vitals, string commandSuffix)
     {
@@ -41,7 +48,7 @@ internal static class StatusText
             return $"the state of any other groups is unknown: {reason}\n";
         }
 
-        var text = new StringBuilder(vitals.ArePagesUnknown ? $"{ReplicationProgress.PagesUnknown}\n" : "");
+        var text = new StringBuilder();
         foreach (GroupFinding finding in GroupFinding.Of(view, vitals.Groups))
         {
             text.Append($"{finding.Text}\nnext: {finding.Advice}: {finding.Command}{commandSuffix}\n");
@@ -89,7 +96,8 @@ internal static class StatusText
                     + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
             )
             + (vitals.Program is { } program ? $" application={program.Key}" : "")
-            + (vitals.WhyGroupsUnknown is null ? "" : " groups=unknown");
+            + (vitals.WhyGroupsUnknown is null ? "" : " groups=unknown")
+            + (vitals.IsLagUnknown ? " lag=unknown" : "");
     }
 
     internal static string Line(DateTimeOffset now, LeaderlessView view) =>
@@ -131,7 +139,12 @@ internal static class StatusText
                 json.WriteNumber("unreportedMembers", vitals.Unreported.Count);
             }
 
-            if (vitals.WhyGroupsUnknown is not null || vitals.ArePagesUnknown)
+            if (vitals.IsLagUnknown)
+            {
+                json.WriteBoolean("lagUnknown", true);
+            }
+
+            if (vitals.WhyGroupsUnknown is not null)
             {
                 json.WriteBoolean("groupsUnknown", true);
             }

@@ -13,6 +13,9 @@ internal static class StatusVerb
     // How long to wait for the leader's view before also querying the members. A healthy cluster responds much sooner.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromMilliseconds(150);
 
+    // How long a refresh of --watch waits for voters to catch up.
+    private static readonly TimeSpan WatchLagTimeout = TimeSpan.FromSeconds(1);
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var check = new Option<bool>("--check")
@@ -66,7 +69,7 @@ internal static class StatusVerb
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
             bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
             bool isWell = health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false };
-            return isWell && vitals.Unreported.Count == 0 && !vitals.ArePagesUnknown ? 0
+            return isWell && vitals.Unreported.Count == 0 && !vitals.IsLagUnknown ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
@@ -77,7 +80,8 @@ internal static class StatusVerb
         Invocation run,
         MembersView view,
         bool isCheck,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        TimeSpan? lagTimeout = null
     )
     {
         MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
@@ -89,8 +93,9 @@ internal static class StatusVerb
         }
 
         vitals = await AddGroupsAsync(run, view, vitals, isCheck, cancellation);
-        vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
-        return isCheck ? await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation) : vitals;
+        TimeSpan? limit = isCheck ? null : lagTimeout ?? MembersView.CatchUpTimeout;
+        vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation, limit);
+        return await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation, limit);
     }
 
     private static async Task<MemberHealth> AddGroupsAsync(
@@ -133,7 +138,7 @@ internal static class StatusVerb
     private static string Summarize(ClusterHealth health, MemberHealth vitals)
     {
         string line = StatusText.Check(health, vitals.Archive);
-        if (vitals.Unreported.Count == 0 && !vitals.ArePagesUnknown)
+        if (vitals.Unreported.Count == 0 && !vitals.IsLagUnknown)
         {
             return ProgramText.Check(line, vitals.Program);
         }
@@ -143,7 +148,7 @@ internal static class StatusVerb
         return (line.StartsWith("OK ", StringComparison.Ordinal) ? $"WARNING unknown: {line[3..]}" : line)
             + (
                 vitals.Unreported.Count == 0
-                    ? $"; {ReplicationProgress.PagesUnknown}"
+                    ? $"; {ReplicationProgress.LagUnknown}"
                     : $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}"
             );
     }
@@ -249,8 +254,8 @@ internal static class StatusVerb
                 DateTimeOffset polledAt = run.Terminal.Time.GetUtcNow();
                 MemberHealth vitals = view is null
                     ? MemberHealth.None
-                    : await QueryHealthAsync(run, view, isCheck: false, cancellation);
-                trail.Record(polledAt, view is null ? null : vitals.WithHighestLag(view));
+                    : await QueryHealthAsync(run, view, isCheck: false, cancellation, WatchLagTimeout);
+                trail.Record(polledAt, view is null ? null : vitals.WithHighestLag(view), vitals);
                 shown =
                     isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"
                     : view is not null ? $"{StatusText.Line(run.Terminal.Time.GetUtcNow(), view, vitals)}\n"

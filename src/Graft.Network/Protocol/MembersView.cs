@@ -32,6 +32,9 @@ public sealed record MembersView(
     ImmutableArray<MemberView> Members
 )
 {
+    /// <summary>How long a voter may take to receive an entry before health reports count it as lagging.</summary>
+    internal static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
+
     private const byte Changing = 1;
     private const byte Reachable = 1;
     private const ulong SilentMillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
@@ -153,6 +156,16 @@ public sealed record MembersView(
         Find(node) is { } member and not { Phase: CatchUpPhase.Unheard or CatchUpPhase.Probing, Match.Value: 0 }
             ? member
             : null;
+
+    /// <summary>Returns whether a member responds. A member that a new leader hasn't heard from does not.</summary>
+    internal bool IsUp(MemberView member) =>
+        member.Node == Leader || (member.IsReachable && member.Phase != CatchUpPhase.Unheard);
+
+    /// <summary>Returns whether a node is a responsive voter that has the log up to an earlier last index.</summary>
+    /// <remarks>The index may be from an earlier leader, whose log was longer.</remarks>
+    internal bool HasCaughtUp(NodeId node, LogIndex goal) =>
+        node == Leader
+        || (Find(node) is { Member.IsVoter: true } member && IsUp(member) && (member.Lag == 0 || member.Match >= goal));
 
     /// <summary>Raises each member's lag to its lag in another group, if that is known and higher.</summary>
     internal MembersView WithLagOf(MembersView? other) =>

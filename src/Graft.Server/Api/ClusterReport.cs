@@ -12,8 +12,8 @@ internal sealed class ClusterReport(ClusterView cluster)
 {
     /// <param name="status">This node's view of the group.</param>
     /// <param name="view">
-    /// The leader's view, or null if the leader wasn't queried or didn't respond. Needed because a follower has no link
-    /// to the other followers.
+    /// The leader's view, or null if the leader didn't respond. Needed because a follower has no link to the other
+    /// followers.
     /// </param>
     /// <param name="pages">The view of the page group's leader under <c>graft run</c>, or null.</param>
     /// <param name="reports">The members' own reports, if they were queried.</param>
@@ -32,7 +32,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         {
             MemberReport? report = reports?.FirstOrDefault(each => each.Node == member.Id);
             MemberView? seen =
-                view is not null && status.Role != Role.Leader && view.Leader == status.Leader
+                reports is null && view is not null && status.Role != Role.Leader && view.Leader == status.Leader
                     ? view.Find(member.Id)
                     : null;
             bool isReachable = report is not null
@@ -48,7 +48,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                 isOfLeader: status.Role == Role.Leader || seen is not null
             );
             node["address"] ??= seen is { Address.Length: > 0 } ? seen.Address : null;
-            MemberView? shown = view?.Find(member.Id);
+            MemberView? shown = reports is null ? view?.Find(member.Id) : null;
             string? name = shown is { Name.Length: > 0 } ? shown.Name : MemberWatch.NameOf(member.Id, known);
             node["name"] = name;
             AddProgress(node, shown);
@@ -61,13 +61,20 @@ internal sealed class ClusterReport(ClusterView cluster)
                 lag = Math.Max(lag ?? 0, replica.Lag);
             }
 
+            bool isLagging = isReachable && IsLagging(member, view, pages);
+            if (isLagging)
+            {
+                node["lagging"] = true;
+            }
+
             all.Add(
                 new SeenMember(
                     member,
                     name ?? (string?)node["address"] ?? member.Id.ToString(),
                     isReachable,
                     lag,
-                    (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null
+                    (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null,
+                    isLagging
                 )
             );
             if (report is not null)
@@ -81,6 +88,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         }
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
+        int lagging = all.Count(static member => member.IsLagging);
         return new JsonObject
         {
             ["observed_by"] = status.Node.ToString(),
@@ -99,8 +107,8 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["reachable"] = reachable,
                 ["tolerance"] = quorum.Tolerance,
             },
-            ["health"] = HealthOf(status, known, quorum, reachable),
-            ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, reachable - quorum.Size),
+            ["health"] = HealthOf(status, known, quorum, reachable, lagging),
+            ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, reachable - lagging - quorum.Size),
             ["alarms"] = new JsonArray([
                 .. cluster.Alarms.Of(status, all, known).Select(static alarm => alarm.ToJson()),
             ]),
@@ -136,7 +144,8 @@ internal sealed class ClusterReport(ClusterView cluster)
         GroupStatus status,
         IReadOnlyList<MemberReport> reports,
         MajorityQuorum quorum,
-        int reachable
+        int reachable,
+        int lagging
     ) =>
         status.Leader is null
             ? reachable < quorum.Size
@@ -146,7 +155,7 @@ internal sealed class ClusterReport(ClusterView cluster)
             && reports.All(static report => report.Vitals is null or { IsHalted: true })
             && reports.Any(static report => report.Vitals is { IsHalted: true })
                 ? "HALTED"
-                : reachable < quorum.Voters
+                : reachable - lagging < quorum.Voters
                     ? "DEGRADED"
                     : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 })
                         ? "DEGRADED"
@@ -202,6 +211,13 @@ internal sealed class ClusterReport(ClusterView cluster)
 
     private static string NameOf(Member member) =>
         member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
+
+    // The views are cached, so skip a member that was still down or not a voter in the default group's view.
+    private bool IsLagging(Member member, MembersView? view, MembersView? pages) =>
+        member is { Role: MemberRole.Voter, IsWitness: false }
+        && view?.Find(member.Id) is { Member.IsVoter: true } seen
+        && view.IsUp(seen)
+        && (cluster.Leader.IsLagging(member.Id) || (pages is not null && cluster.PageLeader.IsLagging(member.Id)));
 
     // The leader hears from all members. A follower knows only about itself and directly connected peers.
     private bool IsReachable(GroupStatus status, NodeId node) =>

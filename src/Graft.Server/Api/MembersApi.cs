@@ -28,11 +28,12 @@ internal sealed class MembersApi(ClusterView cluster)
             throw new RequestRefusedException("scope must be 'all' or omitted");
         }
 
+        Task<MembersView?> viewQuery = cluster.Leader.GetAsync().AsTask();
+        Task<MembersView?> pagesQuery = cluster.PageLeader.GetAsync().AsTask();
         IReadOnlyList<MemberReport>? reports = scope is null
             ? null
             : await cluster.Node.AskMembersAsync(cluster.Group.Id, MemberTimeout, exchange.Aborted);
-        MembersView? view = reports is null ? await cluster.Leader.GetAsync() : null;
-        MembersView? pages = await cluster.PageLeader.GetAsync();
+        (MembersView? view, MembersView? pages) = (await viewQuery, await pagesQuery);
         JsonObject all = _report.Of(await cluster.Group.StatusAsync(), view, pages, reports);
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, all));
     }

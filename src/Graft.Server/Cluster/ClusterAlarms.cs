@@ -173,12 +173,12 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 Since = member.SilentFor is { } silent ? TimeProvider.System.GetUtcNow() - silent : null,
             };
         }
-        else if (member.Lag > FarBehind && status.Leader is not null)
+        else if ((member.IsLagging || member.Lag > FarBehind) && status.Leader is not null)
         {
             yield return new ClusterAlarm(
                 $"behind {member.Member.Id}",
                 IsError: false,
-                $"{member.Called} has high replication lag",
+                $"{member.Called} {(member.IsLagging ? "has not caught up" : "has high replication lag")}",
                 "the node's disk or network is slower than that of the other nodes, or the node is catching up "
                     + "after an outage",
                 "graft help slow"

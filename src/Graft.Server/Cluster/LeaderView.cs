@@ -20,6 +20,7 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
+    private readonly LagHistory _history = new();
     private Task _refresh = Task.CompletedTask;
     private MembersView? _last;
     private long _at;
@@ -51,6 +52,15 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
         return Find(leader, AgeMax) ?? earlier;
     }
 
+    /// <inheritdoc cref="LagHistory.IsLagging"/>
+    internal bool IsLagging(Consensus.NodeId node)
+    {
+        lock (_gate)
+        {
+            return _last is not null && _history.IsLagging(_last, node);
+        }
+    }
+
     private MembersView? Find(Consensus.NodeId leader, TimeSpan age)
     {
         lock (_gate)
@@ -66,6 +76,7 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
             lock (_gate)
             {
                 (_last, _at) = (view, TimeProvider.System.GetTimestamp());
+                _history.Record(view, TimeProvider.System.GetElapsedTime(0, _at));
             }
         }
     }

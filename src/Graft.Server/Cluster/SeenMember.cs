@@ -8,4 +8,12 @@ namespace Graft.Server;
 /// <param name="IsReachable">Whether the member responds.</param>
 /// <param name="Lag">The replication lag in entries, if known.</param>
 /// <param name="SilentFor">How long the member has been unresponsive. Null if responsive or unknown.</param>
-internal sealed record SeenMember(Member Member, string Called, bool IsReachable, ulong? Lag, TimeSpan? SilentFor);
+/// <param name="IsLagging">Whether the member is a voter that responds, but hasn't caught up.</param>
+internal sealed record SeenMember(
+    Member Member,
+    string Called,
+    bool IsReachable,
+    ulong? Lag,
+    TimeSpan? SilentFor,
+    bool IsLagging
+);

@@ -9,7 +9,7 @@ import { settings } from './settings.js';
 /**
  * @typedef {{ id: string, name?: string | null, address: string | null, role: 'voter' | 'learner' | 'witness',
  *   leads: boolean, reachable: boolean, source: string, match?: number, lag?: number, silent_seconds?: number,
- *   phase?: string, snapshot_bytes?: number, snapshot_total?: number,
+ *   phase?: string, snapshot_bytes?: number, snapshot_total?: number, lagging?: boolean,
  *   application?: { match: number, lag: number, phase: string, snapshot_bytes: number, snapshot_total: number }
  * }} Member
  * @typedef {{ id: string, level: 'error' | 'warning', what: string, since: string | null, why: string,

@@ -72,7 +72,7 @@ export function stateOf(node) {
         ? 'needs replacement'
         : phase === 'tooslow'
           ? 'too slow to catch up'
-          : lag !== undefined && lag > 100
+          : node.lagging || (lag !== undefined && lag > 100)
             ? 'catching up'
             : 'up';
 }
