@@ -18,6 +18,15 @@ internal sealed partial class ChangeTracker
         }
     }
 
+    /// <summary>Returns whether a file was written since its last close.</summary>
+    internal bool IsBeingWritten(DirtyPath entry)
+    {
+        lock (_gate)
+        {
+            return entry.WrittenAt > entry.ClosedAt;
+        }
+    }
+
     private void OnWritten(TreePath path)
     {
         DirtyPath entry = Mark(path);

@@ -26,6 +26,9 @@ internal sealed class OwedFiles
 
     // Whether this pass has missed a file whose only copy in the tree may be at a displaced path.
     private bool _hasLost;
+
+    // Whether this pass has postponed a file. The round then owes the whole next cut, in case that file moves away.
+    private bool _hasPostponed;
     private int _passes;
 
     /// <summary>Whether the current pass has missed a file that it may owe.</summary>
@@ -36,7 +39,8 @@ internal sealed class OwedFiles
     internal void BeginPass(Cut cut)
     {
         _passes++;
-        _owedCut = _owedCut == 0 ? cut.Sequence : _owedCut;
+        _owedCut = _owedCut == 0 || _hasPostponed ? cut.Sequence : _owedCut;
+        _hasPostponed = false;
         (_previousCut, _cut, _sought, _missed, _hasLost) = (_cut, cut.Sequence, _missed, [], false);
     }
 
@@ -54,6 +58,7 @@ internal sealed class OwedFiles
         bool isPostponed = backupClosedAt > _cut && _passes <= BackupPassesMax;
         if (isPostponed)
         {
+            _hasPostponed = true;
             MissUnknown();
         }
 

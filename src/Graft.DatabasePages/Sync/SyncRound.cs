@@ -161,7 +161,11 @@ internal sealed class SyncRound
         // New names come first, so that a new hard link reaches the tree before the file's other name is overwritten.
         foreach (
             (DirtyPath entry, _) in _cut.Required.OrderBy(each =>
-                (FindReplaced(each.Path) is not null, _tracker.FindBackup(each.Entry))
+                (
+                    FindReplaced(each.Path) is not null,
+                    _tracker.IsBeingWritten(each.Entry),
+                    _tracker.FindBackup(each.Entry)
+                )
             )
         )
         {

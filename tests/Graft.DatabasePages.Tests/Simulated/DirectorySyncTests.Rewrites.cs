@@ -50,6 +50,52 @@ public sealed partial class DirectorySyncTests
         Assert.InRange(rewrites, 2, 10);
     }
 
+    [Fact]
+    public async Task A_commit_waits_for_a_postponed_file_that_moves_into_a_new_directory()
+    {
+        await CommitAsync();
+        ModelInode file = Save("doc", 1);
+        int opens = 0;
+        _files.Opening = path =>
+        {
+            if (path == "r/doc" && ++opens == 1)
+            {
+                Save("other", 2);
+                Open(file, Parent, 3);
+                _files.Write(file, [.. file.Data, 1]);
+            }
+            else if (path == "r/doc" && opens == 2)
+            {
+                _files.Rename(file, AddDirectory("new"), "doc");
+            }
+        };
+
+        await CommitAsync();
+
+        Assert.Equal(file.Data, _log.Read("r/new/doc"));
+    }
+
+    [Fact]
+    public async Task A_rewrite_of_a_replicated_file_is_sent_after_its_backup()
+    {
+        await CommitAsync();
+        ModelInode file = Save("doc", 2);
+        Save("doc~", 1);
+        await CommitAsync();
+
+        // The file becomes dirty before its backup does.
+        _files.SetAttributes(file, file.Attributes);
+        Save("doc~", 2);
+        Truncate(file);
+        bool wasLost = false;
+        _log.Applied = () => wasLost |= _log.Read("r/doc") is [] && _log.Read("r/doc~") is not [2, ..];
+
+        await CommitAsync();
+
+        Assert.False(wasLost);
+        Assert.Equal(2, _log.Read("r/doc~")![0]);
+    }
+
     // The contents need more than one log entry.
     private ModelInode Save(string name, byte value)
     {
