@@ -311,9 +311,14 @@ internal sealed class ProgramFiles : IDisposable
 
     private static string DescribeChanged(ProgramDatabase database) =>
         $"{database.RealPath} was modified outside of Graft, and the cluster doesn't have these changes. "
-        + "The file will be moved aside when the application starts on this machine. "
-        + "To replace the cluster's database with this file, copy the file to the machine that runs the application, "
-        + $"and run this command there: {SetAsideFiles.RestoreCommand(database.Path, "COPY")}";
+        + "The file will be moved aside when the application starts on this machine."
+        + (
+            SetAsideFiles.IsEmpty(database.RealPath)
+                ? ""
+                : " To replace the cluster's database with this file, copy it with any -wal or -journal file to the "
+                    + "machine that runs the application, and run this command there: "
+                    + SetAsideFiles.RestoreCommand(database.Path, "COPY")
+        );
 
     private ProgramDatabase? Find(string name) =>
         _databases.FirstOrDefault(database => database.Name == name)

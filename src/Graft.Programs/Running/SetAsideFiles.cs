@@ -60,19 +60,36 @@ internal sealed class SetAsideFiles(string home)
             aside.LastIndexOf(NotReplicated, StringComparison.Ordinal)
         );
         string path = suffix < 0 ? aside : aside[..suffix];
+        if (IsEmpty(aside))
+        {
+            return $"{path} was missing or empty, so what was left of it, including any -wal or -journal file, was "
+                + $"moved to {aside}. These files can't be restored without the database that they belong to. "
+                + "Delete them when you no longer need them.";
+        }
+
+        string sidecars =
+            File.Exists(aside + "-wal") || File.Exists(aside + "-journal")
+                ? "If you copy the file, also copy its -wal or -journal file. "
+                : "";
         if (aside.AsSpan(path.Length).StartsWith(BeforeGraft, StringComparison.Ordinal))
         {
             return $"{aside} is the database that this machine had before it first used the cluster's database. "
                 + "It is usually an empty installation or an old copy, which you can delete to clear this warning. "
+                + sidecars
                 + "Adopting it replaces all of the cluster's current data in that database. If you want that, run "
                 + $"this command on the machine that runs the application: {RestoreCommand(path, aside)}";
         }
 
         return $"{path} may have contained data that the cluster doesn't have, so it was moved to {aside}. "
             + "The application uses the cluster's database. "
+            + sidecars
             + "To replace that database with the moved file, run this command on the machine that runs the "
             + $"application: {RestoreCommand(path, aside)}. Delete the file when you no longer need it.";
     }
+
+    /// <summary>Whether restoring from a file would empty the database, and delete the file's WAL.</summary>
+    /// <remarks>SQLite treats a file of one byte as empty (unixFileSize in os_unix.c).</remarks>
+    internal static bool IsEmpty(string path) => new FileInfo(path) is { Exists: true, Length: <= 1 };
 
     /// <summary>The command that replaces the replicated database with the contents of a file.</summary>
     /// <remarks>

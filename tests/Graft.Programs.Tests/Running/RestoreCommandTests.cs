@@ -11,6 +11,25 @@ public sealed class RestoreCommandTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
+    [InlineData(SetAsideFiles.NotReplicated, null)]
+    [InlineData(SetAsideFiles.NotReplicated, "\n")]
+    [InlineData(SetAsideFiles.BeforeGraft, "")]
+    public void The_command_is_not_suggested_for_a_WAL_without_its_database(string suffix, string? main)
+    {
+        string database = Path.Join(_folder, "shop.db");
+        File.WriteAllText(database + "-wal", "commits");
+        if (main is not null)
+        {
+            File.WriteAllText(database, main);
+        }
+
+        string alert = SetAsideFiles.Describe(new SetAsideFiles(_folder).Move(database, suffix));
+
+        Assert.Contains(database + suffix, alert, StringComparison.Ordinal);
+        Assert.DoesNotContain(".restore", alert, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("shop.db", true, "adopted")]
     [InlineData("shop.db", false, "current")]
     [InlineData("café's \"$1\" 100%?#.db", true, "adopted")]
