@@ -11,6 +11,11 @@ internal static class RequestLimits
     /// </summary>
     internal static readonly TimeSpan BodyPauseMax = TimeSpan.FromSeconds(15);
 
+    /// <summary>
+    /// How long a connection may be idle, before its first request or between requests. The web server's default.
+    /// </summary>
+    internal static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(130);
+
     private const int AddressBytesMax = 512 * 1024;
     private const int OtherHeadersBytesMax = 32 * 1024;
 
@@ -34,6 +39,7 @@ internal static class RequestLimits
 
     internal static void Set(KestrelServerLimits limits, long bodyBytesMax)
     {
+        limits.KeepAliveTimeout = IdleMax;
         limits.MaxRequestBodySize = bodyBytesMax;
         limits.MinRequestBodyDataRate = new MinDataRate(BodyBytesPerSecondMin, BodyPauseMax + CheckInterval);
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net.Security;
 using Graft.Network;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Graft.Server;
@@ -94,14 +95,24 @@ internal sealed class SharedPort : INetwork
     /// <summary>
     /// Tests the first bytes of a connection without consuming them. Returns null if they don't arrive.
     /// </summary>
-    /// <remarks>Timing out is safe: nodes send immediately, and browsers that preconnect will reconnect.</remarks>
+    /// <remarks>
+    /// As in the web server, a connection is idle until its first byte. A browser on a busy machine can stall between
+    /// connecting and sending, and Chromium doesn't retry a request whose new connection was closed
+    /// (<c>HttpNetworkTransaction::ShouldResendRequest</c>).
+    /// </remarks>
     internal static async Task<bool?> PeekAsync(
         ConnectionContext context,
         int count,
         Func<ReadOnlySequence<byte>, bool> predicate
     )
     {
-        using var silence = new CancellationTokenSource(UnauthenticatedLimits.TimeMax);
+        CancellationToken stopping = context
+            .Features.Get<IConnectionLifetimeNotificationFeature>()
+            ?.ConnectionClosedRequested
+            ?? default;
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        silence.CancelAfter(RequestLimits.IdleMax);
+        bool isIdle = true;
         try
         {
             while (true)
@@ -119,6 +130,12 @@ internal sealed class SharedPort : INetwork
                 if (read.IsCompleted || read.IsCanceled)
                 {
                     return null;
+                }
+
+                if (isIdle)
+                {
+                    isIdle = false;
+                    silence.CancelAfter(UnauthenticatedLimits.TimeMax);
                 }
             }
         }
