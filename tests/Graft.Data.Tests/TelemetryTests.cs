@@ -15,7 +15,15 @@ public sealed class TelemetryTests(SharedServer server)
             ShouldListenTo = static source => source.Name == "Graft.Data",
             Sample = (ref ActivityCreationOptions<ActivityContext> options) =>
                 options.Parent.TraceId == outer.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
-            ActivityStopped = seen.Add,
+
+            // A listener also receives the activities that only another test's listener has sampled.
+            ActivityStopped = activity =>
+            {
+                if (activity.TraceId == outer.TraceId)
+                {
+                    seen.Add(activity);
+                }
+            },
         };
         ActivitySource.AddActivityListener(listener);
         using GraftConnection connection = server.Open();

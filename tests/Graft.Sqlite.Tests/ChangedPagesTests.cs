@@ -1,6 +1,9 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Dirty pages stay in memory until the commit, as long as they fit the memory budget.</summary>
+/// <remarks>All databases in the process share the budget, so these tests run alone.</remarks>
+[CollectionDefinition(nameof(ChangedPagesTests), DisableParallelization = true)]
+[Collection(nameof(ChangedPagesTests))]
 [Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ChangedPagesTests
 {

@@ -73,6 +73,7 @@ public sealed class CallbackTests
     [Fact]
     public void Throwing_telemetry_listeners_do_not_stop_the_node() => TestCluster.Play(3, async cluster =>
         {
+            int world = Environment.CurrentManagedThreadId;
             using var meters = new MeterListener
             {
                 InstrumentPublished = static (instrument, listener) =>
@@ -84,10 +85,9 @@ public sealed class CallbackTests
                 },
             };
             int thrown = 0;
-            meters.SetMeasurementEventCallback<double>((_, _, _, _) => Throw(ref thrown));
-            meters.SetMeasurementEventCallback<long>((_, _, _, _) => Throw(ref thrown));
+            meters.SetMeasurementEventCallback<double>((_, _, _, _) => ThrowIn(world, ref thrown));
+            meters.SetMeasurementEventCallback<long>((_, _, _, _) => ThrowIn(world, ref thrown));
             meters.Start();
-            int world = Environment.CurrentManagedThreadId;
             using var traces = new ActivityListener
             {
                 ShouldListenTo = static source => source.Name == GroupMeters.SourceName,
@@ -111,10 +111,14 @@ public sealed class CallbackTests
             Assert.All(cluster.Nodes, static node => Assert.False(node.Runtime.Failed.IsCompleted));
         });
 
-    private static void Throw(ref int thrown)
+    // An exception on another test's thread would keep the measurement from reaching that test's listener.
+    private static void ThrowIn(int thread, ref int thrown)
     {
-        thrown++;
-        throw new InvalidOperationException("The exporter is gone.");
+        if (Environment.CurrentManagedThreadId == thread)
+        {
+            thrown++;
+            throw new InvalidOperationException("The exporter is gone.");
+        }
     }
 
     // Activity sources are process-wide, so throw only on this test's thread.

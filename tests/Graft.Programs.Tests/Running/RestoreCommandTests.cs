@@ -4,6 +4,12 @@ using Graft.Testing;
 namespace Graft.Programs.Tests;
 
 /// <summary>Runs the command that alerts suggest for adopting a database file.</summary>
+/// <remarks>
+/// These tests run alone. Between fork and exec, a child process has copies of all descriptors, so other tests would
+/// find it as a writer of their files.
+/// </remarks>
+[CollectionDefinition(nameof(RestoreCommandTests), DisableParallelization = true)]
+[Collection(nameof(RestoreCommandTests))]
 public sealed class RestoreCommandTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("graft-restore-").FullName;

@@ -6,6 +6,11 @@ using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
 
+/// <summary>
+/// Runs alone, because it sets environment variables, and an exporter collects from every server in the process.
+/// </summary>
+[CollectionDefinition(nameof(OtlpExportTests), DisableParallelization = true)]
+[Collection(nameof(OtlpExportTests))]
 public sealed class OtlpExportTests
 {
     [Fact]
