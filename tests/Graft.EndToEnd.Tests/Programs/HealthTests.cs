@@ -24,6 +24,8 @@ public sealed class HealthTests : IAsyncDisposable
         print("repaired")
         """;
 
+    private static readonly string[] Delays = ["has not caught up", "lag is unknown", "no health report"];
+
     private readonly string _root = Directory.CreateTempSubdirectory("graft-health-").FullName;
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
@@ -77,11 +79,12 @@ public sealed class HealthTests : IAsyncDisposable
         );
         await WaitUntilUpAsync([.. _machines.Where(machine => machine != standby)]);
 
-        // The check also waits for the followers, but only for a few seconds.
+        // The check also waits for the followers and for the members' reports, but only for a few seconds.
         do
         {
+            await Task.Delay(GraftCommand.PollInterval, _bound.Token);
             check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
-        } while (check.Out.Contains("has not caught up", StringComparison.Ordinal));
+        } while (Array.Exists(Delays, delay => check.Out.Contains(delay, StringComparison.Ordinal)));
         Assert.Equal(0, check.Code);
     }
 
