@@ -118,6 +118,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         Assert.True(IsLagging(View(300, 99)));
         Assert.True(IsLagging(View(400, 199))); // Steadily behind.
         Assert.False(IsLagging(View(90_000, 300))); // Busy.
+        Assert.False(IsLagging(View(90_000, 0, CatchUpPhase.Unheard) with { Term = new Term(2) }));
         Assert.False(IsLagging(View(90_000, 0, CatchUpPhase.Probing) with { Term = new Term(2) }));
         Assert.True(IsLagging(View(90_000, 0, CatchUpPhase.Snapshot) with { Term = new Term(2) }));
 
@@ -208,6 +209,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
                 "DEGRADED  3/3 voters up, tolerates 0 failures",
                 "node2 has not caught up"
             ),
+            UntilAsync(QueryThroughSeedAsync, "found the page group"),
             UntilReportedAsync("cluster"),
             UntilReportedAsync("cluster?scope=all")
         );
@@ -216,9 +218,31 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
             UntilAsync(
                 () => http.GetStringAsync(new Uri($"http://{_servers[0].Address}/api/v1/{route}"), Token),
                 "\"application\":",
+                "no-tolerance",
                 "\"health\":\"DEGRADED\",\"can_lose\":0",
                 "node2 has not caught up"
             );
+    }
+
+    [Fact]
+    public void A_voter_without_an_application_gets_its_own_advice()
+    {
+        MembersView view = View(7, 7);
+        var vitals = new MemberHealth([new(new NodeId(3), new NodeVitals())]);
+
+        Assert.Equal("n3 has not caught up", vitals.DescribeLagging(view.Members[2]));
+        Assert.Matches("start it with graft run", (vitals with { Pages = view }).DescribeLagging(view.Members[2]));
+    }
+
+    // As behind a port forward, no member has sent a report.
+    private async Task<string> QueryThroughSeedAsync()
+    {
+        Invocation run = GraftProgram.Read(["status", "-c", $"{_servers[0].Address}"], new TestTerminal().Terminal);
+        return
+            await MembersQuery.QueryAsync(run, Token) is { } found
+            && await ReplicationProgress.AddPagesAsync(run, found.View, MemberHealth.None, Token) is { Pages: not null }
+            ? "found the page group"
+            : "no page group";
     }
 
     // On an overloaded machine, any node can appear to be down for a while.

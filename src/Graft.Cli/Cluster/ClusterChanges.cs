@@ -56,7 +56,9 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
         {
             bool isUp = ClusterHealth.IsUp(view, member);
             bool hasCaughtUp =
-                member.Lag == 0 && !vitals.IsLagUnknown && !vitals.Lagging.Any(each => each.Node == member.Node);
+                member.Lag == 0
+                && vitals is { IsLagUnknown: false } and not { Program: not null, Pages: null }
+                && !vitals.Lagging.Any(each => each.Node == member.Node);
             if (!isUp && member.SilentFor > TimeSpan.Zero && _down.Add(member.Node))
             {
                 yield return $"{nameOf(member.Node)} is not responding ({ClusterHealth.Of(view, vitals)})";

@@ -83,6 +83,12 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         return null;
     }
 
+    /// <summary>Describes one of the <see cref="Lagging"/> voters.</summary>
+    internal string DescribeLagging(MemberView member) =>
+        Pages is not null && Find(member.Node) is { Program.Length: 0 }
+            ? $"{NodeNames.Name(member)} doesn't replicate the application's data (start it with graft run)"
+            : $"{NodeNames.Name(member)} has not caught up";
+
     /// <summary>Gives each member its highest lag in any group.</summary>
     internal MembersView WithHighestLag(MembersView view) =>
         Groups.Led.Aggregate(view.WithLagOf(Pages), static (merged, row) => merged.WithLagOf(row.View));

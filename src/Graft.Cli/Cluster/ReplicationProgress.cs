@@ -21,15 +21,19 @@ internal static class ReplicationProgress
         TimeSpan? limit = null
     )
     {
-        if (vitals.Program is not { } program)
+        // Behind a port forward or a firewall, only the seed can tell whether there is an application.
+        bool? hasProgram =
+            vitals.All.Count > 0 ? vitals.Program is not null : await SeedHasProgramAsync(run, cancellation);
+        if (hasProgram != true)
         {
-            return vitals;
+            return vitals with { IsLagUnknown = hasProgram is null };
         }
 
         // Unless the application is up, the group may have no leader, or may not exist yet.
-        TimeSpan timeout = program.IsHealthy ? Limit(run, limit) : BriefTimeout;
+        bool expectsLeader = vitals.Program is not { IsHealthy: false };
+        TimeSpan timeout = expectsLeader ? Limit(run, limit) : BriefTimeout;
         MembersView? pages = await TryListAsync(run, view, ProgramNode.Pages, timeout, cancellation);
-        return vitals with { Pages = pages, IsLagUnknown = pages is null && program.IsHealthy };
+        return vitals with { Pages = pages, IsLagUnknown = pages is null && expectsLeader };
     }
 
     /// <summary>Adds <see cref="MemberHealth.Lagging"/>, which takes a few seconds if there is such a voter.</summary>
@@ -130,6 +134,29 @@ internal static class ReplicationProgress
         }
 
         return lagging;
+    }
+
+    // Returns null if no seed responds. Like MemberHealth, doesn't count rejected credentials as a missing report.
+    private static async Task<bool?> SeedHasProgramAsync(Invocation run, CancellationToken cancellation)
+    {
+        TimeSpan timeout = Limit(run, MembersView.CatchUpTimeout);
+        foreach (NodeAddress seed in run.Seeds.Addresses.Where(seed => run.Lines.Find(seed) is not null))
+        {
+            try
+            {
+                NodeReport report = await NodeReport.QueryAsync(run, seed, timeout, isMeasured: false, cancellation);
+                return report.Vitals.Program.Length > 0;
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                if (failed.Failure.Code == FailureCode.Auth)
+                {
+                    return false;
+                }
+            }
+        }
+
+        return null;
     }
 
     private static TimeSpan Limit(Invocation run, TimeSpan? limit) => limit < run.Timeout ? limit.Value : run.Timeout;

@@ -39,7 +39,7 @@ internal static class StatusText
     }
 
     private static string Lagging(MemberHealth vitals) =>
-        string.Concat(vitals.Lagging.Select(static member => $"{NodeNames.Name(member)} has not caught up\n"));
+        string.Concat(vitals.Lagging.Select(member => $"{vitals.DescribeLagging(member)}\n"));
 
     private static string Groups(MembersView view, MemberHealth vitals, string commandSuffix)
     {

@@ -154,7 +154,7 @@ internal static class StatusVerb
     }
 
     private static string SummarizeLag(MemberHealth vitals) =>
-        string.Concat(vitals.Lagging.Select(static member => $"; {NodeNames.Name(member)} has not caught up"));
+        string.Concat(vitals.Lagging.Select(member => $"; {vitals.DescribeLagging(member)}"));
 
     private static string SummarizeGroups(MembersView? view, MemberHealth vitals) =>
         view is not null && GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings

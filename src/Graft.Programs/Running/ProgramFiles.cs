@@ -260,6 +260,7 @@ internal sealed class ProgramFiles : IDisposable
         }
 
         _imports[name] = _aside.Save(path, replica, replicated, cancellation);
+        _warn(SetAsideFiles.Describe(_imports[name]));
         return true;
     }
 

@@ -212,11 +212,10 @@ internal sealed class ClusterReport(ClusterView cluster)
     private static string NameOf(Member member) =>
         member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
 
-    // The views are cached, so skip a member that was still down or not a voter in the default group's view.
+    // The views are cached, so skip a member that wasn't a voter yet in the default group's view.
     private bool IsLagging(Member member, MembersView? view, MembersView? pages) =>
         member is { Role: MemberRole.Voter, IsWitness: false }
-        && view?.Find(member.Id) is { Member.IsVoter: true } seen
-        && view.IsUp(seen)
+        && view?.Find(member.Id) is { Member.IsVoter: true }
         && (cluster.Leader.IsLagging(member.Id) || (pages is not null && cluster.PageLeader.IsLagging(member.Id)));
 
     // The leader hears from all members. A follower knows only about itself and directly connected peers.

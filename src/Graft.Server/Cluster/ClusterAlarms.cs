@@ -92,13 +92,15 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                     "an election normally takes about a second; if this persists, check the network"
                 );
         }
-        else if (up == needed && voters > 1)
+        else if (up >= needed && up - members.Count(static member => member.IsLagging) <= needed && voters > 1)
         {
             yield return new ClusterAlarm(
                 "no-tolerance",
                 IsError: false,
                 "one more failure will stop all writes",
-                voters > 2 ? "a voter is down" : "a cluster needs three voters to tolerate one failure"
+                voters <= 2 ? "a cluster needs three voters to tolerate one failure"
+                    : up == needed ? "a voter is down"
+                    : "a voter has not caught up"
             );
         }
     }
@@ -180,7 +182,12 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 IsError: false,
                 $"{member.Called} {(member.IsLagging ? "has not caught up" : "has high replication lag")}",
                 "the node's disk or network is slower than that of the other nodes, or the node is catching up "
-                    + "after an outage",
+                    + "after an outage"
+                    + (
+                        cluster.Node.FindDependentGroup() is null
+                            ? ""
+                            : ". Also check that the node was started with graft run"
+                    ),
                 "graft help slow"
             );
         }

@@ -35,5 +35,12 @@ internal sealed class LagHistory
 
     /// <summary>Returns whether a node can't acknowledge new writes, according to the last recorded view.</summary>
     internal bool IsLagging(MembersView view, NodeId node) =>
-        !view.HasCaughtUp(node, _goal) || view.Find(node) is { Phase: CatchUpPhase.Snapshot };
+        view.Find(node) switch
+        {
+            { Phase: CatchUpPhase.Snapshot } => true,
+
+            // The leader has only just been elected.
+            { Phase: CatchUpPhase.Unheard, IsReachable: true, Member.IsVoter: true } => false,
+            _ => !view.HasCaughtUp(node, _goal),
+        };
 }

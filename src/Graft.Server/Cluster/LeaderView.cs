@@ -45,10 +45,9 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
             refresh = _refresh = _refresh.IsCompleted ? RefreshAsync(group) : _refresh;
         }
 
-        // Wait for the first view from a new leader. Otherwise the other members would appear to be down.
+        // Without any view, other members would appear to be down, and lagging ones to be healthy.
         MembersView? earlier = Find(leader, AgeMax);
-        bool isWaitedFor = earlier is null && !group.HasLeaderRole;
-        await (isWaitedFor ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
+        await (earlier is null ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
         return Find(leader, AgeMax) ?? earlier;
     }
 

@@ -465,7 +465,6 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         {
             WriteBytes(Locate(name), Transaction.DrawFirstPage(_random, 1));
             Assert.True(files.TryPrepareImport(name, _machine.Tree, TestContext.Current.CancellationToken));
-            files.ConfirmImport(name);
         }
     }
 
