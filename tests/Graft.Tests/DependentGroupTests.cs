@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Tests.Machines;
 
 namespace Graft.Tests;
 
@@ -56,6 +57,123 @@ public sealed class DependentGroupTests
             Assert.Contains("has not caught up", rejected.Message, StringComparison.Ordinal);
             Assert.Same(world.Nodes["a"], world.Leader);
         });
+
+    [Theory]
+    [InlineData(false, "a")]
+    [InlineData(true, "a")]
+    [InlineData(false, "c")]
+    [InlineData(true, "c")]
+    public void A_transfer_to_a_node_that_does_not_vote_in_the_dependent_group_is_rejected(
+        bool isAbsent,
+        string leader
+    ) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, isAbsent ? "b" : "");
+            NodeId target = world.Nodes["b"].Id;
+            await ChangeAsync(
+                world,
+                isAbsent ? MembershipChange.None.Remove(target) : MembershipChange.None.Demote(target)
+            );
+            if (leader != "a")
+            {
+                await TransferAsync(world, leader);
+            }
+
+            RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(() => TransferAsync(world, "b"));
+
+            Assert.Contains("is not a voter in the group", rejected.Message, StringComparison.Ordinal);
+            Assert.Same(world.Nodes[leader], world.Leader);
+        });
+
+    [Fact]
+    public void A_transfer_waits_for_a_promotion_in_the_dependent_group() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            await ChangeAsync(world, MembershipChange.None.Demote(world.Nodes["b"].Id));
+
+            Task<TransferResult> transfer = TransferAsync(world, "b");
+            await world.World.DelayAsync(TimeSpan.FromMilliseconds(200));
+            bool hasWaited = !transfer.IsCompleted;
+            await ChangeAsync(world, MembershipChange.None.Promote(world.Nodes["b"].Id));
+
+            Assert.True(hasWaited);
+            Assert.Equal(TransferOutcome.Succeeded, (await transfer).Outcome);
+        });
+
+    [Fact]
+    public void The_dependent_groups_leader_can_reclaim_leadership() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, "b");
+            await TransferAsync(world, "c");
+
+            await TransferAsync(world, "a");
+
+            Assert.Same(world.Nodes["a"], world.Leader);
+        });
+
+    [Theory]
+    [InlineData("b", "c", "halted")]
+    [InlineData("c", "b", "halted")]
+    [InlineData("b", "c", "clock")]
+    [InlineData("c", "b", "clock")]
+    [InlineData("b", "c", "disk")]
+    [InlineData("c", "b", "disk")]
+    public void An_unfit_leader_is_succeeded_by_the_voter_that_has_caught_up(
+        string lagging,
+        string current,
+        string fault
+    ) =>
+        MemoryCluster.Play(async world =>
+        {
+            var clocks = new List<SkewedTime>();
+            world.Clock = time =>
+            {
+                clocks.Add(new SkewedTime(time, TimeSpan.Zero));
+                return clocks[^1];
+            };
+            bool isStalled = false;
+            world.FlushTime = name => TimeSpan.FromMilliseconds(isStalled && name == "a" ? 60_000 : 1);
+            await StartAsync(world, lagging);
+
+            isStalled = fault == "disk";
+            world.Machines["a"].Poison = fault == "halted" ? "x" : null;
+            clocks[0].Skew = TimeSpan.FromHours(fault == "clock" ? 1 : 0);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await Record.ExceptionAsync(() => MemoryCluster.WriteAsync(world.Nodes["a"], "x"));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(40));
+            isStalled = false;
+
+            Assert.Equal(world.Nodes[current].Id, world.Leader.Id);
+        });
+
+    [Theory]
+    [InlineData("b", "c")]
+    [InlineData("c", "b")]
+    public void A_leader_that_cannot_execute_is_succeeded_by_the_voter_that_has_caught_up(
+        string lagging,
+        string current
+    ) =>
+        MemoryCluster.Play(async world =>
+        {
+            var first = new ToyExecutingMachine();
+            world.Around = (name, _) => name == "a" ? first : new ToyExecutingMachine();
+            await StartAsync(world, lagging);
+            await MemoryCluster.WriteAsync(world.Nodes["a"], ToyExecutingMachine.Switch);
+
+            first.CanExecute = false;
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
+
+            Assert.Equal(world.Nodes[current].Id, world.Leader.Id);
+        });
+
+    private static Task<TransferResult> TransferAsync(MemoryCluster world, string target) =>
+        world.Nodes["a"].Group().TransferLeadershipAsync(world.Nodes[target].Id, cancellation: Token);
+
+    private static async Task ChangeAsync(MemoryCluster world, MembershipChange change) =>
+        await world.Nodes["a"].Group(Second).Roster.ChangeNowAsync(new MembersRequest(change) { Force = true });
 
     // A voter without a state machine for the group receives none of its entries.
     private static async Task StartAsync(MemoryCluster world, string lagging)

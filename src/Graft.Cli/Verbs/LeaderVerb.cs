@@ -56,7 +56,8 @@ internal static class LeaderVerb
                     vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
                     view = view.WithLagOf(vitals.Pages);
                     member = member is null ? LikelySuccessor(view, vitals) : view.Find(member.Node)!;
-                    return await PrintPlanAsync(run, view, member, vitals);
+                    string? obstacle = await FindObstacleAsync(run, view, member, vitals, cancellation);
+                    return await PrintPlanAsync(run, view, member, obstacle);
                 }
 
                 await connection.CallAsync(
@@ -106,7 +107,7 @@ internal static class LeaderVerb
                 && ClusterHealth.IsUp(view, member)
                 && vitals.Find(member.Node) is not { IsHalted: true }
             )
-            .MinBy(static member => member.Lag)
+            .MinBy(member => (LeadershipTransfers.IsUnlikelySuccessor(vitals.Pages, member.Node), member.Lag))
         ?? throw new FailureException(
             new Failure(FailureCode.Refused, "no other healthy voter is available to become the leader")
             {
@@ -115,15 +116,35 @@ internal static class LeaderVerb
             }
         );
 
-    private static async Task<int> PrintPlanAsync(
+    private static async Task<string?> FindObstacleAsync(
         Invocation run,
         MembersView view,
         MemberView member,
-        MemberHealth vitals
+        MemberHealth vitals,
+        CancellationToken cancellation
     )
     {
-        bool isHalted = member.Node != view.Leader && vitals.Find(member.Node) is { IsHalted: true };
-        bool canLead = member.Member.IsVoter && !isHalted;
+        string name = NodeNames.Name(member);
+        return member.Node == view.Leader ? null
+            : vitals.Find(member.Node) is { IsHalted: true } ? $"the state machine of {name} has halted"
+            : !member.Member.IsVoter ? $"{name} is not a voter"
+            : !member.IsReachable ? $"{name} has not responded recently"
+            : await PredictAsync() is { } obstacle ? $"{name} {obstacle}"
+            : null;
+
+        Task<string?> PredictAsync() =>
+            LeadershipTransfers.PredictObstacleAsync(
+                member.Node,
+                vitals.Pages,
+                async () => (await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation)).Pages,
+                run.Terminal.Time,
+                run.Timeout
+            );
+    }
+
+    private static async Task<int> PrintPlanAsync(Invocation run, MembersView view, MemberView member, string? obstacle)
+    {
+        bool canLead = obstacle is null;
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("LeaderPlan", json =>
                 {
@@ -132,12 +153,11 @@ internal static class LeaderVerb
                     json.WriteBoolean("refused", !canLead);
                 })
             : member.Node == view.Leader ? $"{NodeNames.Name(member)} is already the leader\n"
-            : isHalted ? $"the transfer would be rejected: the state machine of {NodeNames.Name(member)} has halted\n"
             : canLead
                 ? $"would transfer leadership to {NodeNames.Name(member)}, which is "
                     + Words.Count((long)member.Lag, "entry").Replace("entrys", "entries", StringComparison.Ordinal)
                     + " behind; writes pause during the transfer\nnothing was changed\n"
-            : $"the transfer would be rejected: {NodeNames.Name(member)} is not a voter\n"
+            : $"the transfer would be rejected: {obstacle}\n"
         );
         return canLead ? 0 : (int)FailureCode.Refused;
     }

@@ -79,6 +79,19 @@ public sealed partial class RaftCore
     /// <summary>The voter that a transfer without a target would choose; null if there is none.</summary>
     internal NodeId? Successor => _leader is { } leader ? BestSuccessor(leader) : null;
 
+    /// <summary>The host's preference among healthy successors. A higher rank is better.</summary>
+    internal Func<NodeId, ulong>? HostRank { get; set; }
+
+    /// <summary>Returns how ready a member is to lead. Higher is better, and zero means that it can't now.</summary>
+    /// <remarks>A follower doesn't know the members' progress, so it ranks all voters but the leader equally.</remarks>
+    internal ulong RankAsSuccessor(NodeId node) =>
+        !IsEligible(node) ? 0
+        : node == Leader ? ulong.MaxValue
+        : _leader?.Tracker.Find(node) is not { } progress ? 1
+        : progress.State != ProgressState.Replicate || progress.StateLag.IsHalted ? 0
+        : IsFarBehind(progress) ? 1
+        : progress.Match.Value + 1;
+
     private bool IsEligible(NodeId node) =>
         _memberships.Latest.Find(node) is { Role: MemberRole.Voter, IsWitness: false };
 
@@ -166,7 +179,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Returns the responsive, non-witness voter with the highest match index, preferring voters whose state machine is
-    /// neither halted nor far behind. Ties go to the lowest ID.
+    /// neither halted nor far behind, and then those with a higher <see cref="HostRank"/>. Ties go to the lowest ID.
     /// </summary>
     private NodeId? BestSuccessor(LeaderState leader)
     {
@@ -193,6 +206,7 @@ public sealed partial class RaftCore
     private bool IsFitter(Progress progress, Progress than) =>
         progress.StateLag.IsHalted != than.StateLag.IsHalted ? than.StateLag.IsHalted
         : IsFarBehind(progress) != IsFarBehind(than) ? IsFarBehind(than)
+        : HostRank?.Invoke(progress.Id).CompareTo(HostRank(than.Id)) is { } order and not 0 ? order > 0
         : progress.Match > than.Match;
 
     private void OpenHandover(LeaderState leader)

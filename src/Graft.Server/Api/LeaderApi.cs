@@ -19,11 +19,8 @@ internal sealed class LeaderApi(ClusterView cluster)
         NodeId? target = await ReadAsync(exchange);
         if (exchange.Parameters.Has("dry_run"))
         {
-            MembersView view = await cluster.Group.Roster.ListAsync(exchange.Timeout, exchange.Aborted);
-            view = view.WithLagOf(
-                await ClusterView.QueryLeaderAsync(cluster.Node.FindDependentGroup(), exchange.Aborted)
-            );
-            await exchange.RespondJsonAsync(json => JsonTree.Write(json, Plan(view, target)));
+            JsonObject plan = await PlanAsync(exchange, target);
+            await exchange.RespondJsonAsync(json => JsonTree.Write(json, plan));
             return;
         }
 
@@ -43,16 +40,18 @@ internal sealed class LeaderApi(ClusterView cluster)
     }
 
     /// <summary>Previews a transfer: returns the successor, or the reason why a transfer isn't possible now.</summary>
-    internal static JsonObject Plan(MembersView view, NodeId? target)
+    private async Task<JsonObject> PlanAsync(RequestContext exchange, NodeId? target)
     {
+        MembersView view = await cluster.Group.Roster.ListAsync(exchange.Timeout, exchange.Aborted);
+        MembersView? pages = await QueryPagesAsync();
+        view = view.WithLagOf(pages);
         MemberView? successor = target is { } named
             ? view.Find(named)
             : view
                 .Members.Where(member => FindIneligibilityReason(view, member) is null)
-                .OrderBy(static member => member.Lag)
-                .FirstOrDefault();
+                .MinBy(member => (LeadershipTransfers.IsUnlikelySuccessor(pages, member.Node), member.Lag));
         string? reason =
-            successor is not null ? FindIneligibilityReason(view, successor)
+            successor is not null ? FindIneligibilityReason(view, successor) ?? await PredictAsync(successor.Node)
             : target is { } nonMember ? $"{nonMember} is not a member of this cluster"
             : "no other voter with a full copy of the data is reachable";
         return new JsonObject
@@ -62,6 +61,21 @@ internal sealed class LeaderApi(ClusterView cluster)
             ["lag"] = successor?.Lag,
             ["why_not"] = reason is null ? null : view.WithNames(reason),
         };
+
+        Task<MembersView?> QueryPagesAsync() =>
+            ClusterView.QueryLeaderAsync(cluster.Node.FindDependentGroup(), exchange.Aborted);
+
+        async Task<string?> PredictAsync(NodeId node)
+        {
+            string? obstacle = await LeadershipTransfers.PredictObstacleAsync(
+                node,
+                pages,
+                QueryPagesAsync,
+                TimeProvider.System,
+                exchange.Timeout
+            );
+            return obstacle is null ? null : $"{node} {obstacle}";
+        }
     }
 
     private static string? FindIneligibilityReason(MembersView view, MemberView member) =>

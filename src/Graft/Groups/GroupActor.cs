@@ -61,6 +61,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         (_services, _settings, ElectionTimeout) = (services, settings, options.ElectionTimeout);
         Meters = new GroupMeters(services.Meters, Id, services.Clock.Time);
         _core = new RaftCore(options, restored, services.Clock.Now);
+        _core.HostRank = Id == GroupRegistry.First && settings.Successors is { } ranks ? ranks.RankOf : null;
         if (RecoveryGap.KeptByRecovery(restored, _core.Id) is { } kept)
         {
             _core.AwaitGap(kept, services.Clock.Now);
@@ -500,6 +501,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     private void Publish()
     {
         _members.FollowCore();
+        _settings.Successors?.Update(Id, _core);
         bool isRestoring = _apply.IsRestoring || _core.IsReceivingSnapshot;
         if (_view.Update(_core, _apply.Applied, _members.RemovedAt, isRestoring) is { } before)
         {

@@ -51,5 +51,8 @@ internal sealed record GroupSettings
     /// </summary>
     internal TimeSpan OutageTimeout { get; init; } = TimeSpan.MaxValue;
 
+    /// <summary>The members' progress in the node's dependent group, or null if the node has no such group.</summary>
+    internal SuccessorRanks? Successors { get; init; }
+
     internal int SnapshotsKept { get; init; } = 2;
 }

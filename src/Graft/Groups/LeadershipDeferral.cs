@@ -182,7 +182,7 @@ internal sealed class LeadershipDeferral(
     }
 
     // Nodes don't report whether they can execute. Leadership moves through the voters in the order of their IDs, so
-    // that two unfit nodes can't keep it between them.
+    // that two unfit nodes can't keep it between them. Voters that can't lead the dependent group come last.
     private void HandOverExecution(Instant now)
     {
         _deferredAt = now;
@@ -190,7 +190,8 @@ internal sealed class LeadershipDeferral(
             .Membership.Members.ToArray()
             .Select(static member => member.Id)
             .Where(id => id != core.Id && !core.IsMemberHalted(id))
-            .OrderBy(id => unchecked(id.Value - core.Id.Value));
+            .OrderBy(id => core.HostRank?.Invoke(id) == 0)
+            .ThenBy(id => unchecked(id.Value - core.Id.Value));
         foreach (NodeId voter in voters)
         {
             if (core.TransferLeadership(voter, electionTimeout, isLeaving: true, now) == TransferRefusal.None)
@@ -202,11 +203,12 @@ internal sealed class LeadershipDeferral(
 
     // Transfer only to a node whose clock is less far ahead of the majority than ours; otherwise two nodes that are
     // both ahead would pass leadership back and forth forever. Among the clocks that agree with the majority, pick the
-    // latest, so that the new leader's clock catches up with the log time soonest.
+    // voter that is most ready to lead the dependent group, and then the latest clock, which catches up with the log
+    // time soonest.
     private NodeId? FindBetterClock(Instant now)
     {
         List<(Member? Voter, TimeSpan Offset)> clocks = _clock.Voters.List();
-        (NodeId? found, TimeSpan least, TimeSpan latest) = (null, _clock.Excess, TimeSpan.MinValue);
+        (NodeId? found, TimeSpan least, (ulong, TimeSpan) best) = (null, _clock.Excess, default);
         foreach ((Member? voter, TimeSpan offset) in clocks)
         {
             if (
@@ -219,9 +221,10 @@ internal sealed class LeadershipDeferral(
             }
 
             TimeSpan excess = _clock.Voters.ExcessOf(offset, clocks);
-            if (excess < least || (excess == least && found is not null && offset > latest))
+            (ulong, TimeSpan) rank = (core.HostRank?.Invoke(voter.Value.Id) ?? 0, offset);
+            if (excess < least || (excess == least && found is not null && rank.CompareTo(best) > 0))
             {
-                (found, least, latest) = (voter.Value.Id, excess, offset);
+                (found, least, best) = (voter.Value.Id, excess, rank);
             }
         }
 

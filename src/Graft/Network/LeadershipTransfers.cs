@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -10,10 +11,11 @@ namespace Graft;
 internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependentId)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RemotePollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <inheritdoc cref="Leadership.TransferAsync"/>
     internal Task<TransferResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan timeout, bool isLeaving) =>
-        FindLedDependent(group) is { } dependent
+        FindDependent(group) is { } dependent
             ? TransferAsync(group, dependent, target, timeout, isLeaving)
             : group.TransferAsync(target, timeout, isLeaving);
 
@@ -21,7 +23,7 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
     internal async ValueTask<NodeId> ReviseSuccessorAsync(GroupActor group, NodeId planned, Membership after)
     {
         if (
-            FindLedDependent(group) is not { } dependent
+            FindDependent(group) is not { } dependent
             || await dependent.FindSuccessorAsync() is not { } preferred
             || after.Find(preferred) is not { Role: MemberRole.Voter }
         )
@@ -36,9 +38,57 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
             status.Members.Where(each => each.Member.Id == node).Select(static each => each.Match).FirstOrDefault();
     }
 
-    private GroupActor? FindLedDependent(GroupActor group) =>
-        group.Id == GroupRegistry.First && dependentId is { } id && runtime.Find(id) is { View.Role: Role.Leader } led
-            ? led
+    /// <summary>Whether a node has no vote or no known position in the dependent group, if there is one.</summary>
+    internal static bool IsUnlikelySuccessor(MembersView? dependent, NodeId node) =>
+        dependent is not null && dependent.FindProgress(node) is not { Member.Role: MemberRole.Voter };
+
+    /// <summary>Predicts whether the dependent group would make the leader reject a transfer.</summary>
+    /// <param name="node">The target of the transfer.</param>
+    /// <param name="view">The dependent group's current view, or null if there is none.</param>
+    /// <param name="refresh">Returns a newer view, or null if the group's leader doesn't respond.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="timeout">The timeout that the transfer would have.</param>
+    /// <returns>The reason, as a phrase that follows the node's name, or null if no rejection is expected.</returns>
+    internal static async Task<string?> PredictObstacleAsync(
+        NodeId node,
+        MembersView? view,
+        Func<Task<MembersView?>> refresh,
+        TimeProvider time,
+        TimeSpan timeout
+    )
+    {
+        if (view is null)
+        {
+            return null;
+        }
+
+        (long began, LogIndex goal) = (time.GetTimestamp(), view.Last);
+        while (FindObstacle(view.Membership, node, view.HasCaughtUp(node, goal)) is { } obstacle)
+        {
+            TimeSpan waited = time.GetElapsedTime(began);
+            if (waited >= MembersView.CatchUpTimeout || waited >= timeout / 2)
+            {
+                return obstacle;
+            }
+
+            await Task.Delay(RemotePollInterval, time, CancellationToken.None);
+            view = await refresh() ?? view;
+        }
+
+        return null;
+    }
+
+    private static string? FindObstacle(Membership dependent, NodeId node, bool hasCaughtUp) =>
+        dependent.Find(node) is not { Role: MemberRole.Voter }
+            ? "is not a voter in the group that replicates the application's data"
+        : !hasCaughtUp ? "has not caught up with the application's data"
+        : null;
+
+    private GroupActor? FindDependent(GroupActor group) =>
+        group.Id == GroupRegistry.First
+        && dependentId is { } id
+        && runtime.Find(id) is { IsStopped: false, View.Leader: not null } found
+            ? found
             : null;
 
     private async Task<TransferResult> TransferAsync(
@@ -66,11 +116,13 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
 
         async Task<TransferResult> TransferToAsync(NodeId? successor)
         {
-            // If the target is down or not a voter, the default group's refusal gives the better reason.
+            // If the target is the leader, down or not a voter, the default group's refusal gives the better reason.
             if (
                 !isLeaving
                 && successor is { } node
-                && (await group.ListMembersAsync()).Find(node) is { IsReachable: true, Member.IsVoter: true }
+                && node != group.View.Leader
+                && (await group.ListMembersAsync()).Find(node)
+                    is { IsReachable: true, Member: { IsVoter: true, IsWitness: false } }
             )
             {
                 await WaitForCatchUpAsync(dependent, node, (deadline - runtime.Clock.Now) / 2);
@@ -87,22 +139,29 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
         Instant deadline = runtime.Clock.Now + (timeout < limit ? timeout : limit);
         RaftStatus status = await dependent.StatusAsync();
         LogIndex goal = status.LogEnd.Index;
+
+        // A follower's membership may be outdated, which must not keep the dependent group's leader from taking over.
         while (
-            status.Members.FirstOrDefault(each => each.Member.Id == node) is { Member.IsWitness: false } member
-            && member.Match < goal
+            dependent.View is var view
+            && view.Leader != node
+            && FindObstacle(view.Membership, node, HasCaughtUp()) is { } obstacle
         )
         {
             if (runtime.Clock.Now >= deadline)
             {
                 throw new RejectedException(
                     RejectReason.Malformed,
-                    $"{node} can't become leader, because it has not caught up with the application's data "
-                        + $"(group {dependent.Id}). Retry later. Nothing was changed."
+                    $"{node} can't become leader, because it {obstacle} (group {dependent.Id}). "
+                        + "Retry later, or choose another node. Nothing was changed."
                 );
             }
 
             await Task.Delay(PollInterval, runtime.Clock.Time, CancellationToken.None);
             status = await dependent.StatusAsync();
         }
+
+        // Only the leader knows the members' progress.
+        bool HasCaughtUp() =>
+            status.Role != Role.Leader || status.Members.Any(each => each.Member.Id == node && each.Match >= goal);
     }
 }

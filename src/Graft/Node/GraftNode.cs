@@ -446,6 +446,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             CompareInterval = _options.CompareInterval,
             ClockBound = _options.ClockBound,
             OutageTimeout = _options.OutagePatience,
+            Successors = _options.DependentGroup is { } dependent ? new SuccessorRanks(dependent) : null,
         };
 
         _joiner.Bootstrap();
