@@ -3,6 +3,7 @@ using Graft.Consensus;
 using Graft.Network;
 using Graft.Programs;
 using Graft.Server;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -198,8 +199,8 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
 
         GraftNode first = _servers[0].Node;
         await OtherGroupsTests.UntilAsync(first.Group(), static view => view.Membership.IncomingVoters.Length == 3);
-        await first.CreateGroupAsync(ProgramNode.Pages, TimeSpan.FromMinutes(5), Token);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await first.CreateGroupAsync(ProgramNode.Pages, HangLimit.Duration, Token);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = HangLimit.Duration };
 
         await Task.WhenAll(
             UntilAsync(() => RunAsync("status", "--check"), "node2 has not caught up"),
@@ -251,7 +252,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         long began = TimeProvider.System.GetTimestamp();
         while (await query() is var text && !expected.All(part => text.Contains(part, StringComparison.Ordinal)))
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromMinutes(5), text);
+            Assert.True(TimeProvider.System.GetElapsedTime(began) < HangLimit.Duration, text);
             await Task.Delay(100, Token);
         }
     }

@@ -38,10 +38,51 @@ public sealed class DependentGroupTests
         {
             await StartAsync(world, lagging);
             GraftGroup group = world.Nodes[current].Group();
+            var request = new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id));
+
+            MembersPlan plan = await group.Roster.PlanAsync(request, cancellation: Token);
+            await group.Roster.ChangeNowAsync(request);
+
+            Assert.Equal(world.Nodes[current].Id, plan.Successor);
+            Assert.Equal(world.Nodes[current].Id, group.Leader);
+        });
+
+    [Fact]
+    public void A_demoted_leader_prefers_a_lagging_voter_to_a_halted_one() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, "b");
+            world.Machines["c"].Poison = "x";
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            GraftGroup group = world.Nodes["b"].Group();
 
             await group.Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id)));
 
-            Assert.Equal(world.Nodes[current].Id, group.Leader);
+            Assert.Equal(world.Nodes["b"].Id, group.Leader);
+        });
+
+    [Fact]
+    public void A_transfer_to_a_voter_that_has_halted_in_the_dependent_group_is_rejected() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "", halted: "b");
+
+            await Assert.ThrowsAsync<RejectedException>(() => TransferAsync(world, "b"));
+
+            Assert.Same(world.Nodes["a"], world.Leader);
+        });
+
+    [Fact]
+    public void A_node_keeps_its_name_when_it_leaves_only_another_group() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, "b");
+
+            await ChangeAsync(world, MembershipChange.None.Remove(world.Nodes["b"].Id));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+
+            Assert.Equal("b", (await world.Nodes["a"].Group().StatusAsync()).WithNames($"{world.Nodes["b"].Id}"));
         });
 
     [Fact]
@@ -176,10 +217,10 @@ public sealed class DependentGroupTests
         await world.Nodes["a"].Group(Second).Roster.ChangeNowAsync(new MembersRequest(change) { Force = true });
 
     // A voter without a state machine for the group receives none of its entries.
-    private static async Task StartAsync(MemoryCluster world, string lagging)
+    private static async Task StartAsync(MemoryCluster world, string lagging, string halted = "")
     {
-        world.Others = (name, _) => name == lagging ? null : new TestMachine();
-        world.Configure = static (_, options) => options.DependentGroup = Second;
+        world.Others = (name, _) => name == lagging ? null : new TestMachine { Poison = name == halted ? "x" : null };
+        world.Configure = static (name, options) => (options.Name, options.DependentGroup) = (name, Second);
         await world.StartThreeAsync();
         GraftGroup second = await world.Nodes["a"].CreateGroupAsync(Second, cancellation: Token);
         await second.WriteAsync("x"u8.ToArray(), cancellation: Token);

@@ -299,6 +299,7 @@ internal sealed class GroupMembers(
         {
             HasAddress = _addresses.ContainsKey,
             IsHalted = core.IsMemberHalted,
+            HostRank = core.HostRank,
         };
         return validator.Validate(
             core.JudgeMembership(request.Change, request.Expected ?? core.MembershipIndex, now, out Membership next),

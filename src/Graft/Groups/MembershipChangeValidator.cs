@@ -116,6 +116,9 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
     /// <summary>Whether a member has reported that its state machine has halted.</summary>
     internal required Func<NodeId, bool> IsHalted { private get; init; }
 
+    /// <inheritdoc cref="RaftCore.HostRank"/>
+    internal Func<NodeId, ulong>? HostRank { private get; init; }
+
     private NodeId? FirstWithoutAddress()
     {
         foreach (MembershipEdit edit in request.Change.Edits)
@@ -189,7 +192,8 @@ internal sealed class MembershipChangeValidator(MembersView view, MembersRequest
                 && !IsHalted(member.Node)
                 && member.Phase is CatchUpPhase.Log or CatchUpPhase.CaughtUp
             )
-            .OrderByDescending(static member => member.Match)
+            .OrderByDescending(member => HostRank?.Invoke(member.Node))
+            .ThenByDescending(static member => member.Match)
             .FirstOrDefault()
             ?.Node;
 

@@ -156,7 +156,6 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
         if (plan.Successor is { } successor)
         {
-            successor = await Transfers.ReviseSuccessorAsync(group, successor, plan.After);
             await HandOverAsync(group, plan, successor, deadline - clock.Now);
         }
 
@@ -228,9 +227,10 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 return;
             }
 
+            const string Unchanged = " Nothing was changed.";
             throw new MembershipRefusedException(
                 MembershipRefusal.TransferInProgress,
-                $"{rejection.Message} Nothing was changed.",
+                rejection.Message.Replace(Unchanged, "", StringComparison.Ordinal) + Unchanged,
                 plan.Now.Index,
                 group.View.Leader
             );

@@ -15,28 +15,9 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
 
     /// <inheritdoc cref="Leadership.TransferAsync"/>
     internal Task<TransferResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan timeout, bool isLeaving) =>
-        FindDependent(group) is { } dependent
-            ? TransferAsync(group, dependent, target, timeout, isLeaving)
+        !isLeaving && FindDependent(group) is { } dependent
+            ? TransferAsync(group, dependent, target, timeout)
             : group.TransferAsync(target, timeout, isLeaving);
-
-    /// <summary>Replaces a plan's successor if another voter has more of the dependent group's log.</summary>
-    internal async ValueTask<NodeId> ReviseSuccessorAsync(GroupActor group, NodeId planned, Membership after)
-    {
-        if (
-            FindDependent(group) is not { } dependent
-            || await dependent.FindSuccessorAsync() is not { } preferred
-            || after.Find(preferred) is not { Role: MemberRole.Voter }
-        )
-        {
-            return planned;
-        }
-
-        RaftStatus status = await dependent.StatusAsync();
-        return MatchOf(preferred) > MatchOf(planned) ? preferred : planned;
-
-        LogIndex MatchOf(NodeId node) =>
-            status.Members.Where(each => each.Member.Id == node).Select(static each => each.Match).FirstOrDefault();
-    }
 
     /// <summary>Whether a node has no vote or no known position in the dependent group, if there is one.</summary>
     internal static bool IsUnlikelySuccessor(MembersView? dependent, NodeId node) =>
@@ -95,41 +76,24 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
         GroupActor group,
         GroupActor dependent,
         NodeId? target,
-        TimeSpan timeout,
-        bool isLeaving
+        TimeSpan timeout
     )
     {
         Instant deadline = runtime.Clock.Now + timeout;
-        if (target is null && await dependent.FindSuccessorAsync() is { } preferred)
+        target ??= await group.FindSuccessorAsync();
+
+        // If the target is the leader, down or not a voter, the default group's refusal gives the better reason.
+        if (
+            target is { } node
+            && node != group.View.Leader
+            && (await group.ListMembersAsync()).Find(node)
+                is { IsReachable: true, Member: { IsVoter: true, IsWitness: false } }
+        )
         {
-            try
-            {
-                return await TransferToAsync(preferred);
-            }
-            catch (RejectedException)
-            {
-                // Try the default group's own choice.
-            }
+            await WaitForCatchUpAsync(dependent, node, timeout / 2);
         }
 
-        return await TransferToAsync(target ?? await group.FindSuccessorAsync());
-
-        async Task<TransferResult> TransferToAsync(NodeId? successor)
-        {
-            // If the target is the leader, down or not a voter, the default group's refusal gives the better reason.
-            if (
-                !isLeaving
-                && successor is { } node
-                && node != group.View.Leader
-                && (await group.ListMembersAsync()).Find(node)
-                    is { IsReachable: true, Member: { IsVoter: true, IsWitness: false } }
-            )
-            {
-                await WaitForCatchUpAsync(dependent, node, (deadline - runtime.Clock.Now) / 2);
-            }
-
-            return await group.TransferAsync(successor, WaitTime.Clamp(deadline - runtime.Clock.Now), isLeaving);
-        }
+        return await group.TransferAsync(target, WaitTime.Clamp(deadline - runtime.Clock.Now), isLeaving: false);
     }
 
     // Like a transfer within one group, allows the target at most two election timeouts.
@@ -144,7 +108,8 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
         while (
             dependent.View is var view
             && view.Leader != node
-            && FindObstacle(view.Membership, node, HasCaughtUp()) is { } obstacle
+            && FindObstacle(view.Membership, node, HasCaughtUp() && !await dependent.IsMemberHaltedAsync(node))
+                is { } obstacle
         )
         {
             if (runtime.Clock.Now >= deadline)

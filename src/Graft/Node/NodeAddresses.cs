@@ -33,7 +33,12 @@ internal sealed class NodeAddresses(
     /// </summary>
     internal void Learn(NodeId node, string text)
     {
-        runtime.Names.Learn(node, text);
+        // A node that has left only another group is still a member of the cluster.
+        if (text.Length > 0 || runtime.Find(GroupRegistry.First)?.View.Membership.Contains(node) != true)
+        {
+            runtime.Names.Learn(node, text);
+        }
+
         if (NodeAddress.TryParse(text, out NodeAddress address, out _))
         {
             network.Learn(node, address);
