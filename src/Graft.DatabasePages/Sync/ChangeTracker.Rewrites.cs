@@ -7,14 +7,13 @@ internal sealed partial class ChangeTracker
     private long _lastClosedAt;
 
     /// <summary>
-    /// Returns when the backup of a file may have been closed, or 0 unless the file is being written again after a
-    /// close that isn't replicated yet.
+    /// Returns when the backup of a file may have been closed, or 0 unless the file was written since its last close.
     /// </summary>
     internal long FindBackup(DirtyPath entry)
     {
         lock (_gate)
         {
-            return entry.ClosedAt > entry.SyncedAt && entry.WrittenAt > entry.ClosedAt ? entry.BackupClosedAt : 0;
+            return entry.WrittenAt > entry.ClosedAt ? entry.BackupClosedAt : 0;
         }
     }
 
@@ -30,7 +29,7 @@ internal sealed partial class ChangeTracker
     private void OnWritten(TreePath path)
     {
         DirtyPath entry = Mark(path);
-        if (entry.WrittenAt < entry.ClosedAt)
+        if (entry.WrittenAt <= entry.ClosedAt)
         {
             entry.BackupClosedAt = _lastClosedAt > entry.ClosedAt ? _lastClosedAt : 0;
         }

@@ -75,8 +75,10 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(file.Data, _log.Read("r/new/doc"));
     }
 
-    [Fact]
-    public async Task A_rewrite_of_a_replicated_file_is_sent_after_its_backup()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_rewrite_of_a_replicated_file_is_sent_after_its_backup(bool isDuringRound)
     {
         await CommitAsync();
         ModelInode file = Save("doc", 2);
@@ -85,8 +87,17 @@ public sealed partial class DirectorySyncTests
 
         // The file becomes dirty before its backup does.
         _files.SetAttributes(file, file.Attributes);
-        Save("doc~", 2);
-        Truncate(file);
+        _files.Opening = _ =>
+        {
+            _files.Opening = null;
+            Save("doc~", 2);
+            Truncate(file);
+        };
+        if (!isDuringRound)
+        {
+            _files.Opening("");
+        }
+
         bool wasLost = false;
         _log.Applied = () => wasLost |= _log.Read("r/doc") is [] && _log.Read("r/doc~") is not [2, ..];
 
