@@ -86,26 +86,24 @@ public sealed partial class GraftServer
     {
         listen.Use(next => connection => limiter.ServeAsync(connection, next));
         ConnectionDelegate? dispatch = null;
-        if (_options.Tls is { AllowsPlain: true })
+        if (_options.Tls is { } tls)
         {
+            // The handshake's timeout starts only when the client has sent something.
             listen.Use(secured =>
                 async context =>
                 {
-                    if (await SharedPort.BeginsTlsAsync(context) is false)
+                    bool? beginsTls = await SharedPort.BeginsTlsAsync(context);
+                    if (beginsTls is false && tls.AllowsPlain)
                     {
                         _plain.Record(context.RemoteEndPoint);
                         await dispatch!(context);
                     }
-                    else
+                    else if (beginsTls is not null)
                     {
                         await secured(context);
                     }
                 }
             );
-        }
-
-        if (_options.Tls is not null)
-        {
             listen.UseHttps(
                 new TlsHandshakeCallbackOptions
                 {
