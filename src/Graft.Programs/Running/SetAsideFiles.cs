@@ -47,8 +47,8 @@ internal sealed class SetAsideFiles(string home)
         {
             string outcome = file.IsImported
                 ? "and has replaced the cluster's version"
-                : "and Graft started to import it. That attempt has not finished, or was interrupted, so check whether "
-                    + "the application has the changes";
+                : "and Graft started to import it. Unless Graft reports later that the import has completed, "
+                    + "check whether the application has the changes";
             return $"{database} changed while its directory wasn't replicated, {outcome}. The cluster's earlier "
                 + $"version was saved as {aside}. To go back to that version, run this command on the machine that "
                 + $"runs the application: {RestoreCommand(database, aside)}. "

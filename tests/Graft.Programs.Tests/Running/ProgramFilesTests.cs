@@ -417,9 +417,9 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Assert.Equal(isNewer, files.DescribeUnreplicated().Notes.Contains(saved, StringComparison.Ordinal));
 
         // Only a completed import is reported as such, also after a restart.
-        Assert.Equal((isNewer, false), (IsReported("has not finished"), IsReported("has replaced")));
+        Assert.Equal((isNewer, false), (IsReported("started to import"), IsReported("has replaced")));
         files.ConfirmImport(Name);
-        Assert.Equal((false, isNewer), (IsReported("has not finished"), IsReported("has replaced")));
+        Assert.Equal((false, isNewer), (IsReported("started to import"), IsReported("has replaced")));
         files.TryPrepareImport(Name, _machine.Tree, TestContext.Current.CancellationToken);
         Assert.False(IsReported("has replaced"));
 
