@@ -2,6 +2,7 @@ using Graft.Consensus;
 using Graft.Network;
 using Graft.Programs;
 using Graft.Server;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -11,6 +12,7 @@ public sealed class LeaderDryRunTests : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
     private readonly List<GraftServer> _servers = [];
+    private volatile bool _isLastHalted;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -33,31 +35,58 @@ public sealed class LeaderDryRunTests : IAsyncDisposable
         await StartAsync(hasPages: false);
         GraftNode first = _servers[0].Node;
         await OtherGroupsTests.UntilAsync(first.Group(), static view => view.Membership.IncomingVoters.Length == 3);
-        GraftGroup pages = await first.CreateGroupAsync(ProgramNode.Pages, TimeSpan.FromMinutes(5), Token);
-        await pages.WaitAsync(ReadConsistency.Linearizable, TimeSpan.FromMinutes(5), Token);
+        GraftGroup pages = await first.CreateGroupAsync(ProgramNode.Pages, HangLimit.Duration, Token);
+        await pages.WaitAsync(ReadConsistency.Linearizable, HangLimit.Duration, Token);
         if (isLearner)
         {
             var demotion = new MembersRequest(MembershipChange.None.Demote(_servers[2].Node.Id)) { Force = true };
-            await pages.Roster.ChangeAsync(demotion, TimeSpan.FromMinutes(5), Token);
+            await pages.Roster.ChangeAsync(demotion, HangLimit.Duration, Token);
         }
 
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        using var body = new StringContent("""{"to":"node2"}""", null, "application/json");
-        (var named, var unnamed) = (new TestTerminal(), new TestTerminal());
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = HangLimit.Duration };
 
-        int code = await named.RunAsync(["leader", "node2", "--dry-run", "-c", $"{_servers[0].Address}"]);
-        await unnamed.RunAsync(["leader", "--step-down", "--dry-run", "-c", $"{_servers[0].Address}"]);
-        using HttpResponseMessage response = await http.PostAsync(
-            new Uri($"http://{_servers[0].Address}/api/v1/leader?dry_run"),
-            body,
-            Token
+        await UntilAsync(
+            () => RunAsync("node2"),
+            $"{(int)FailureCode.Refused} the transfer would be rejected: {reason}"
         );
+        await UntilAsync(() => RunAsync("--step-down"), "0 would transfer leadership to node1");
+        await UntilAsync(PostAsync, reason);
+        _isLastHalted = true;
+        await UntilAsync(PostAsync, "the state machine of node2 has halted");
 
-        Assert.Contains($"would be rejected: {reason}", named.Out, StringComparison.Ordinal);
-        Assert.Equal((int)FailureCode.Refused, code);
-        Assert.Contains("would transfer leadership to node1", unnamed.Out, StringComparison.Ordinal);
-        Assert.Contains(reason, await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
+        async Task<string> PostAsync()
+        {
+            using var body = new StringContent("""{"to":"node2"}""", null, "application/json");
+            var route = new Uri($"http://{_servers[0].Address}/api/v1/leader?dry_run");
+            using HttpResponseMessage response = await http.PostAsync(route, body, Token);
+            return await response.Content.ReadAsStringAsync(Token);
+        }
     }
+
+    private async Task<string> RunAsync(string target)
+    {
+        var terminal = new TestTerminal();
+        int code = await terminal.RunAsync(["leader", target, "--dry-run", "-c", $"{_servers[0].Address}"]);
+        return $"{code} {terminal.Out}";
+    }
+
+    // On an overloaded machine, an election can move the leadership away from the first node.
+    private Task UntilAsync(Func<Task<string>> query, string expected) =>
+        ReplicationProgressTests.UntilAsync(
+            async () =>
+            {
+                GraftNode first = _servers[0].Node;
+                if (first.Group().Leader != first.Id)
+                {
+                    await Record.ExceptionAsync(() =>
+                        first.Group().TransferLeadershipAsync(first.Id, cancellation: Token)
+                    );
+                }
+
+                return await query();
+            },
+            expected
+        );
 
     private async Task StartAsync(bool hasPages)
     {
@@ -78,7 +107,13 @@ public sealed class LeaderDryRunTests : IAsyncDisposable
         var parts = new ServerParts
         {
             Machines = group => hasPages && group == ProgramNode.Pages ? new OtherGroupsTests.Idle() : null,
-            Vitals = static vitals => vitals with { Program = "site", IsProgramUp = true },
+            Vitals = vitals =>
+                vitals with
+                {
+                    Program = "site",
+                    IsProgramUp = true,
+                    IsHalted = !hasPages && _isLastHalted,
+                },
         };
         _servers.Add(await GraftServer.StartAsync(options, parts, Token));
     }

@@ -90,7 +90,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         MemberHealth vitals = MemberHealth.None with { IsLagUnknown = true };
         TableFormat shape = GraftProgram.Read(["status", "-o", "table"], new TestTerminal().Terminal).Shape;
 
-        Assert.Matches("^.*lag is unknown", StatusText.ForPeople(default, View(7, 7), vitals, shape));
+        Assert.Matches("^.* UNKNOWN .*lag is unknown", StatusText.ForPeople(default, View(7, 7), vitals, shape));
         Assert.EndsWith(" lag=unknown", StatusText.Line(default, View(7, 7), vitals), StringComparison.Ordinal);
         Assert.True((bool?)JsonNode.Parse(StatusText.Json(default, View(7, 7), vitals))!["lagUnknown"]);
     }
@@ -107,6 +107,70 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         Assert.Empty(changes.Observe(default, view, MemberHealth.None with { IsLagUnknown = true }));
         Assert.Matches("^n3 is back", Assert.Single(changes.Observe(default, view, MemberHealth.None)));
     }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    public async Task The_status_starts_over_if_the_leader_changes_during_the_wait(uint nextTerm, int expectedQueries)
+    {
+        var views = new Queue<MembersView>([View(7, 7), View(8, 8) with { Term = new Term(nextTerm) }]);
+        int queries = 0;
+
+        (_, MembersView? view, _, _) = await StatusVerb.ObserveAsync(
+            () => Task.FromResult<(ClusterId, MembersView?, LeaderlessView?)>((default, views.Dequeue(), null)),
+            _ => Task.FromResult(MemberHealth.None with { IsLagUnknown = ++queries == 1 })
+        );
+
+        Assert.Equal((new Term(nextTerm), expectedQueries), (view!.Term, queries));
+    }
+
+    [Theory]
+    [InlineData(4, true, 1, "^WARNING degraded")] // A new machine, which doesn't vote in the page group yet.
+    [InlineData(3, true, 0, "^WARNING degraded")]
+    [InlineData(3, false, 0, "^CRITICAL degraded.*writes wait for a lagging voter")]
+    public void The_tolerance_follows_the_quorum_of_each_group(int lagging, bool isSecondUp, int canLose, string check)
+    {
+        MembersView pages = View(9, 9);
+        MemberView[] members =
+        [
+            .. pages.Members,
+            pages.Members[2] with
+            {
+                Member = new Member(new NodeId(4), MemberRole.Voter),
+            },
+        ];
+        members[1] = members[1] with { IsReachable = isSecondUp };
+        MembersView view = pages with
+        {
+            Members = [.. members],
+            Membership = Membership.Of([.. members.Select(static member => member.Member)]),
+        };
+        MemberHealth vitals = MemberHealth.None with
+        {
+            Lagging = [members[lagging - 1]],
+            SpareVoters = ReplicationProgress.CountSpareVoters(pages, view, [members[lagging - 1].Node]),
+        };
+
+        var health = ClusterHealth.Of(view, vitals);
+
+        Assert.Equal(canLose, health.CanLose);
+        Assert.Matches(check, StatusText.Check(health));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    [InlineData(4, false)] // Not a member of the page group.
+    public void The_application_is_moving_while_another_machine_leads_the_cluster(uint leader, bool isMoving) =>
+        Assert.Equal(
+            isMoving,
+            (MemberHealth.None with { Pages = View(9, 9) }).IsProgramMoving(
+                View(7, 7) with
+                {
+                    Leader = new NodeId(leader),
+                }
+            )
+        );
 
     [Fact]
     public void The_console_compares_a_voter_with_the_leaders_earlier_index()
@@ -247,7 +311,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     }
 
     // On an overloaded machine, any node can appear to be down for a while.
-    private static async Task UntilAsync(Func<Task<string>> query, params string[] expected)
+    internal static async Task UntilAsync(Func<Task<string>> query, params string[] expected)
     {
         long began = TimeProvider.System.GetTimestamp();
         while (await query() is var text && !expected.All(part => text.Contains(part, StringComparison.Ordinal)))

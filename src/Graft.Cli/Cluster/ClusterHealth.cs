@@ -4,8 +4,8 @@ namespace Graft.Cli;
 
 /// <summary>A summary of a cluster's health and remaining fault tolerance.</summary>
 /// <param name="Word">
-/// HEALTHY, DEGRADED, NO QUORUM, HALTED (no member applies writes) or NO LEADER (enough voters respond, but none is
-/// elected).
+/// HEALTHY, DEGRADED, NO QUORUM, HALTED (no member applies writes), NO LEADER (enough voters respond, but none is
+/// elected) or UNKNOWN (no problem was found, but the replication lag is unknown).
 /// </param>
 /// <param name="Voters">The number of voters.</param>
 /// <param name="Up">The number of voters that respond.</param>
@@ -15,10 +15,11 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     internal bool IsHealthy => Word == "HEALTHY";
 
     /// <summary>The number of additional voters that can fail without stopping writes.</summary>
-    internal int CanLose => Math.Min(Math.Max(0, Up - Lagging - Needed), GroupsCanLose ?? int.MaxValue);
+    internal int CanLose =>
+        Math.Clamp(Math.Min(Up - Needed, SpareVoters ?? int.MaxValue), 0, GroupsCanLose ?? int.MaxValue);
 
-    /// <summary>The number of voters that are up, but can't acknowledge writes until they have caught up.</summary>
-    internal int Lagging { get; init; }
+    /// <inheritdoc cref="MemberHealth.SpareVoters"/>
+    internal int? SpareVoters { get; init; }
 
     /// <summary>The lowest fault tolerance among the other groups, or null if there are none.</summary>
     internal int? GroupsCanLose { get; init; }
@@ -37,6 +38,15 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// </summary>
     internal static bool IsUp(MembersView view, MemberView member) => view.IsUp(member);
 
+    /// <summary>Returns whether the leader or the members that are up have changed between two views.</summary>
+    internal static bool HasChanged(MembersView before, MembersView? after) =>
+        after is null
+        || after.Term != before.Term
+        || !after
+            .Members.Where(after.IsUp)
+            .Select(static member => member.Node)
+            .SequenceEqual(before.Members.Where(before.IsUp).Select(static member => member.Node));
+
     /// <summary>Computes the cluster's health, including the state that each member reports.</summary>
     internal static ClusterHealth Of(MembersView view, MemberHealth vitals)
     {
@@ -50,12 +60,17 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
             isAnyWell |= !member.Member.IsWitness && IsUp(view, member) && own is not { IsHalted: true };
         }
 
+        if (vitals.IsLagUnknown)
+        {
+            health = health with { Word = health.IsHealthy ? "UNKNOWN" : health.Word, GroupsCanLose = 0 };
+        }
+
         return troubled + vitals.Lagging.Count == 0
             ? health
             : health with
             {
                 Troubled = troubled,
-                Lagging = vitals.Lagging.Count,
+                SpareVoters = vitals.SpareVoters,
                 Word =
                     !health.HasQuorum || health.Word == "NO LEADER" ? health.Word
                     : isAnyWell ? "DEGRADED"
@@ -122,5 +137,6 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// <summary>A status line suffix that counts the troubled members and groups, or empty if there are none.</summary>
     internal string Trouble =>
         (Troubled == 0 ? "" : $", {Troubled} reporting errors")
+        + (SpareVoters < 0 ? ", writes wait for a lagging voter" : "")
         + (TroubledGroups == 0 ? "" : $", problems in {Words.Count(TroubledGroups, "group")}");
 }

@@ -31,6 +31,15 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
 
     /// <summary>
+    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter. Negative if
+    /// writes have to wait for such a voter.
+    /// </summary>
+    internal int? SpareVoters { get; init; }
+
+    /// <summary>Whether the queries waited or failed in a way that a failure in the meantime would explain.</summary>
+    internal bool MayBeOutdated => Lagging.Count > 0 || IsLagUnknown || Program is { Active: null };
+
+    /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>
     internal TimeSpan? BackupAge
@@ -82,6 +91,10 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
 
         return null;
     }
+
+    /// <summary>Returns whether the application is about to follow the default group's new leader.</summary>
+    internal bool IsProgramMoving(MembersView view) =>
+        Pages is { } pages && pages.Leader != view.Leader && pages.Find(view.Leader) is { Member.IsVoter: true };
 
     /// <summary>Describes one of the <see cref="Lagging"/> voters.</summary>
     internal string DescribeLagging(MemberView member) =>

@@ -45,19 +45,29 @@ internal static class ReplicationProgress
         TimeSpan? limit = null
     )
     {
+        // The usual case of an idle cluster needs none of the code below, which would have to be JIT-compiled.
+        if (vitals.Pages is null && vitals.Groups.Led.Count == 0 && view.Members.All(static member => member.Lag == 0))
+        {
+            return vitals;
+        }
+
         using var calls = new SemaphoreSlim(OtherGroups.CallsMax);
         TimeProvider time = run.Terminal.Time;
         TimeSpan timeout = Limit(run, limit ?? MembersView.CatchUpTimeout);
 
         // A voter that is down is reported as such, except in the page group, where it counts as lagging.
-        List<Task<List<NodeId>?>> queries = [FindAsync(GraftNode.DefaultGroup, view, view)];
-        queries.AddRange(vitals.Groups.Led.Select(row => FindAsync(row.Id, row.View, row.View)));
+        List<(GroupId Id, MembersView First, MembersView Voters)> groups = [(GraftNode.DefaultGroup, view, view)];
+        groups.AddRange(vitals.Groups.Led.Select(static row => (row.Id, row.View, row.View)));
         if (vitals.Pages is { } pages)
         {
-            queries.Add(FindAsync(ProgramNode.Pages, pages, view));
+            groups.Add((ProgramNode.Pages, pages, view));
         }
 
-        List<NodeId>?[] found = await Task.WhenAll(queries);
+        List<NodeId>?[] found = await Task.WhenAll(
+            groups.Select(group =>
+                FindLaggingAsync(group.First, group.Voters, () => RefreshAsync(group.Id), time, timeout)
+            )
+        );
         return vitals with
         {
             Lagging =
@@ -65,10 +75,8 @@ internal static class ReplicationProgress
                 .. view.Members.Where(member => Array.Exists(found, nodes => nodes?.Contains(member.Node) == true)),
             ],
             IsLagUnknown = vitals.IsLagUnknown || Array.Exists(found, static nodes => nodes is null),
+            SpareVoters = groups.Select((group, i) => CountSpareVoters(group.First, group.Voters, found[i])).Min(),
         };
-
-        Task<List<NodeId>?> FindAsync(GroupId group, MembersView first, MembersView voters) =>
-            FindLaggingAsync(first, voters, () => RefreshAsync(group), time, timeout);
 
         async Task<MembersView?> RefreshAsync(GroupId group)
         {
@@ -135,6 +143,14 @@ internal static class ReplicationProgress
 
         return lagging;
     }
+
+    /// <summary>Returns a group's <see cref="MemberHealth.SpareVoters"/>, or null if no voter lags.</summary>
+    internal static int? CountSpareVoters(MembersView group, MembersView voters, List<NodeId>? lagging) =>
+        lagging is null or []
+            ? null
+            : group.CountSpareVoters(node =>
+                voters.Find(node) is { } member && voters.IsUp(member) && !lagging.Contains(node)
+            );
 
     // Returns null if no seed responds. Like MemberHealth, doesn't count rejected credentials as a missing report.
     private static async Task<bool?> SeedHasProgramAsync(Invocation run, CancellationToken cancellation)

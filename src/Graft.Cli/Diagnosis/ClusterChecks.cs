@@ -24,13 +24,15 @@ internal static class ClusterChecks
     /// <param name="connection">The connection to the cluster.</param>
     /// <param name="backupAge">The maximum age of the last backup, or null to skip the backup check.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <param name="isRepeated">Whether the checks have already started over because the cluster changed.</param>
     /// <returns>Whether the cluster has a leader and is known to serve SQL.</returns>
     internal static async Task<bool> AddAsync(
         Checks checks,
         Invocation run,
         Connection connection,
         TimeSpan? backupAge,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        bool isRepeated = false
     )
     {
         MembersView view;
@@ -65,7 +67,16 @@ internal static class ClusterChecks
                 vitals = await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation);
             }
 
-            AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, groups, vitals.Lagging);
+            if (
+                vitals.MayBeOutdated
+                && !isRepeated
+                && ClusterHealth.HasChanged(view, (await MembersQuery.QueryAsync(run, cancellation))?.View)
+            )
+            {
+                return await AddAsync(checks, run, connection, backupAge, cancellation, isRepeated: true);
+            }
+
+            AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, groups, vitals);
             if (vitals.IsLagUnknown)
             {
                 checks.Add(CheckLevel.Warn, ReplicationProgress.LagUnknown, "no leader responded; check again");
@@ -88,31 +99,34 @@ internal static class ClusterChecks
     /// <param name="view">The members.</param>
     /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
     /// <param name="groups">The application's other Raft groups, or null if there are none.</param>
-    /// <param name="lagging">The voters that haven't caught up, or null if there are none.</param>
+    /// <param name="vitals">The voters' progress, or null if it wasn't queried.</param>
     internal static void AddMembers(
         Checks checks,
         MembersView view,
         string commandSuffix = "",
         OtherGroups? groups = null,
-        IReadOnlyList<MemberView>? lagging = null
+        MemberHealth? vitals = null
     )
     {
         groups ??= OtherGroups.None;
-        lagging ??= [];
-        ClusterHealth health = ClusterHealth.Of(view, groups) with { Lagging = lagging.Count };
+        IReadOnlyList<MemberView> lagging = vitals?.Lagging ?? [];
+        ClusterHealth health = ClusterHealth.Of(view, groups) with { SpareVoters = vitals?.SpareVoters };
         checks.Add(
             CheckLevel.Ok,
             $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} is the "
                 + $"leader in term {view.Term.Value}"
         );
         checks.Add(
-            health.CanLose > 0 ? CheckLevel.Ok : CheckLevel.Warn,
+            health.CanLose > 0 ? CheckLevel.Ok
+                : health.SpareVoters < 0 ? CheckLevel.Fail
+                : CheckLevel.Warn,
             $"{health.Up} of {Words.Count(health.Voters, "voter")} up; "
                 + $"the cluster tolerates {Words.Count(health.CanLose, "failure")}",
             health.CanLose > 0 ? ""
+                : health.SpareVoters < 0 ? "writes wait until a lagging voter has caught up"
                 : health.Voters < 3
                     ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
-                : health.Up - health.Lagging > health.Needed
+                : health.Up > health.Needed && health.SpareVoters != 0
                     ? "the groups below tolerate fewer failures than the default group"
                 : "one more failure stops all writes",
             health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""

@@ -23,6 +23,7 @@ internal static class AnsiColor
     [
         ("HEALTHY", Green),
         ("DEGRADED", Yellow),
+        ("UNKNOWN", Yellow),
         ("NO QUORUM", Red + Bold),
         ("HALTED", Red + Bold),
         ("NO LEADER", Red + Bold),

@@ -93,7 +93,8 @@ internal static class StatusText
         return string.Create(
                 CultureInfo.InvariantCulture,
                 $"{now.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} {health.Word.Replace(' ', '-')} leader={Leader(view)} "
-                    + $"term={view.Term.Value} index={view.Last.Value} tolerance={health.CanLose} maxlag={lag}"
+                    + $"term={view.Term.Value} index={(vitals.Pages ?? view).Last.Value} "
+                    + $"tolerance={health.CanLose} maxlag={lag}"
             )
             + (vitals.Program is { } program ? $" application={program.Key}" : "")
             + (vitals.WhyGroupsUnknown is null ? "" : " groups=unknown")
@@ -110,7 +111,8 @@ internal static class StatusText
     internal static string Check(ClusterHealth health) =>
         health.IsHealthy
             ? $"OK {Detail(health)}"
-            : $"{(health.Word == "DEGRADED" ? "WARNING" : "CRITICAL")} {Key(health)}: "
+            : (health is { Word: "DEGRADED" or "UNKNOWN", SpareVoters: not < 0 } ? "WARNING" : "CRITICAL")
+                + $" {Key(health)}: "
                 + $"{Detail(health)}{(health.Troubled > 0 ? " (run graft doctor for details)" : "")}";
 
     /// <summary>Formats the result of <c>--check</c> for a cluster that may have an archive.</summary>

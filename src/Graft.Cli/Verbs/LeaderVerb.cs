@@ -129,6 +129,10 @@ internal static class LeaderVerb
             : vitals.Find(member.Node) is { IsHalted: true } ? $"the state machine of {name} has halted"
             : !member.Member.IsVoter ? $"{name} is not a voter"
             : !member.IsReachable ? $"{name} has not responded recently"
+            : vitals.IsLagUnknown
+                ? throw new FailureException(
+                    new Failure(FailureCode.NoQuorum, $"can't predict the transfer: {ReplicationProgress.LagUnknown}")
+                )
             : await PredictAsync() is { } obstacle ? $"{name} {obstacle}"
             : null;
 

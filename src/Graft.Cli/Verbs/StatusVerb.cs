@@ -49,31 +49,51 @@ internal static class StatusVerb
                 return await WatchAsync(run, new Connection(run), pause, cancellation);
             }
 
-            (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(
-                run,
-                new Connection(run),
-                cancellation
-            );
             bool isCheck = run.Typed.GetValue(check);
-            MemberHealth vitals = view is null
-                ? MemberHealth.None
-                : await QueryHealthAsync(run, view, isCheck, cancellation);
+            var connection = new Connection(run);
+            (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) = await ObserveAsync(
+                () => PollAsync(run, connection, cancellation),
+                found => QueryHealthAsync(run, found, isCheck, cancellation)
+            );
+            bool isMoving = view is not null && vitals.IsProgramMoving(view);
             ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
             ArchiveVerdict archive = vitals.Archive;
             await run.Terminal.ShowAsync(
                 isCheck && !run.IsJson
-                    ? $"{Summarize(health, vitals)}{SummarizeLag(vitals)}{SummarizeGroups(view, vitals)}\n"
+                    ? $"{Summarize(health, vitals, isMoving)}{SummarizeLag(vitals)}{SummarizeGroups(view, vitals)}\n"
                     : Render(run, cluster, view, vitals, seen)
             );
 
             // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
             bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
             bool isWell = health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false };
-            return isWell && vitals.Unreported.Count == 0 && !vitals.IsLagUnknown ? 0
+            return isWell && vitals.Unreported.Count == 0 && !isMoving ? 0
                 : isCheck ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
         });
+    }
+
+    /// <summary>Polls the cluster and queries its health. Starts over once if the cluster changes meanwhile.</summary>
+    internal static async Task<(ClusterId, MembersView?, LeaderlessView?, MemberHealth)> ObserveAsync(
+        Func<Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)>> poll,
+        Func<MembersView, Task<MemberHealth>> queryHealth
+    )
+    {
+        (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await poll();
+        MemberHealth vitals = view is null ? MemberHealth.None : await queryHealth(view);
+        if (
+            view is not null
+            && vitals.MayBeOutdated
+            && await poll() is var next
+            && ClusterHealth.HasChanged(view, next.View)
+        )
+        {
+            (cluster, view, seen) = next;
+            vitals = view is null ? MemberHealth.None : await queryHealth(view);
+        }
+
+        return (cluster, view, seen, vitals);
     }
 
     internal static async Task<MemberHealth> QueryHealthAsync(
@@ -95,6 +115,13 @@ internal static class StatusVerb
         vitals = await AddGroupsAsync(run, view, vitals, isCheck, cancellation);
         TimeSpan? limit = isCheck ? null : lagTimeout ?? MembersView.CatchUpTimeout;
         vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation, limit);
+
+        // A check reports this as an application that is down.
+        if (!isCheck && vitals is { Program.Active: null, Pages: null })
+        {
+            vitals = vitals with { IsLagUnknown = true };
+        }
+
         return await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation, limit);
     }
 
@@ -135,12 +162,15 @@ internal static class StatusVerb
         }
     }
 
-    private static string Summarize(ClusterHealth health, MemberHealth vitals)
+    private static string Summarize(ClusterHealth health, MemberHealth vitals, bool isMoving)
     {
         string line = StatusText.Check(health, vitals.Archive);
         if (vitals.Unreported.Count == 0 && !vitals.IsLagUnknown)
         {
-            return ProgramText.Check(line, vitals.Program);
+            line = ProgramText.Check(line, vitals.Program);
+            return isMoving && line.StartsWith("OK ", StringComparison.Ordinal)
+                ? $"WARNING application-moving: {line[3..]}"
+                : line;
         }
 
         // The application may be running on a member that sent no report.
@@ -246,15 +276,15 @@ internal static class StatusVerb
             string shown;
             try
             {
-                (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await PollAsync(
-                    run,
-                    connection,
-                    cancellation
-                );
                 DateTimeOffset polledAt = run.Terminal.Time.GetUtcNow();
-                MemberHealth vitals = view is null
-                    ? MemberHealth.None
-                    : await QueryHealthAsync(run, view, isCheck: false, cancellation, WatchLagTimeout);
+                (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) = await ObserveAsync(
+                    () => PollAsync(run, connection, cancellation),
+                    found =>
+                    {
+                        polledAt = run.Terminal.Time.GetUtcNow();
+                        return QueryHealthAsync(run, found, isCheck: false, cancellation, WatchLagTimeout);
+                    }
+                );
                 trail.Record(polledAt, view is null ? null : vitals.WithHighestLag(view), vitals);
                 shown =
                     isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"

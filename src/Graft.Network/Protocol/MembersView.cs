@@ -167,6 +167,10 @@ public sealed record MembersView(
         node == Leader
         || (Find(node) is { Member.IsVoter: true } member && IsUp(member) && (member.Lag == 0 || member.Match >= goal));
 
+    /// <summary>Counts the ready voters beyond a quorum. The result is negative if writes can't be committed.</summary>
+    internal int CountSpareVoters(Func<NodeId, bool> isReady) =>
+        Members.Count(member => member.Member.IsVoter && isReady(member.Node)) - Membership.Quorum.Incoming.Size;
+
     /// <summary>Raises each member's lag to its lag in another group, if that is known and higher.</summary>
     internal MembersView WithLagOf(MembersView? other) =>
         other is null

@@ -89,6 +89,13 @@ internal sealed class ClusterReport(ClusterView cluster)
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
         int lagging = all.Count(static member => member.IsLagging);
+        int spare = reachable - quorum.Size;
+        if (lagging > 0)
+        {
+            // A new machine doesn't vote in the page group yet, so each group has its own quorum.
+            spare = Math.Min(CountSpare(view, cluster.Leader) ?? spare, CountSpare(pages, cluster.PageLeader) ?? spare);
+        }
+
         return new JsonObject
         {
             ["observed_by"] = status.Node.ToString(),
@@ -108,12 +115,18 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["tolerance"] = quorum.Tolerance,
             },
             ["health"] = HealthOf(status, known, quorum, reachable, lagging),
-            ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, reachable - lagging - quorum.Size),
+            ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, spare),
             ["alarms"] = new JsonArray([
-                .. cluster.Alarms.Of(status, all, known).Select(static alarm => alarm.ToJson()),
+                .. cluster.Alarms.Of(status, all, known, spare).Select(static alarm => alarm.ToJson()),
             ]),
             ["explanation"] = status.Explain(),
         };
+
+        int? CountSpare(MembersView? group, LeaderView leader) =>
+            group?.CountSpareVoters(node =>
+                all.Find(each => each.Member.Id == node) is { IsReachable: true } member
+                && !(member.IsLagging && leader.IsLagging(node))
+            );
     }
 
     /// <summary>Describes the effect of a membership change, or the reason why the change would be rejected.</summary>

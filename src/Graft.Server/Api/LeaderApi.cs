@@ -43,15 +43,23 @@ internal sealed class LeaderApi(ClusterView cluster)
     private async Task<JsonObject> PlanAsync(RequestContext exchange, NodeId? target)
     {
         MembersView view = await cluster.Group.Roster.ListAsync(exchange.Timeout, exchange.Aborted);
-        MembersView? pages = await QueryPagesAsync();
+        MembersView? pages = cluster.Node.FindDependentGroup() is { Leader: not null } dependent
+            ? await dependent.Roster.ListAsync(exchange.Timeout, exchange.Aborted)
+            : null;
+        IReadOnlyList<MemberReport> reports = await cluster.Node.AskMembersAsync(
+            cluster.Group.Id,
+            MembersApi.MemberTimeout,
+            exchange.Aborted
+        );
         view = view.WithLagOf(pages);
         MemberView? successor = target is { } named
             ? view.Find(named)
             : view
-                .Members.Where(member => FindIneligibilityReason(view, member) is null)
+                .Members.Where(member => FindIneligibilityReason(view, member, reports) is null)
                 .MinBy(member => (LeadershipTransfers.IsUnlikelySuccessor(pages, member.Node), member.Lag));
         string? reason =
-            successor is not null ? FindIneligibilityReason(view, successor) ?? await PredictAsync(successor.Node)
+            successor is not null
+                ? FindIneligibilityReason(view, successor, reports) ?? await PredictAsync(successor.Node)
             : target is { } nonMember ? $"{nonMember} is not a member of this cluster"
             : "no other voter with a full copy of the data is reachable";
         return new JsonObject
@@ -78,11 +86,17 @@ internal sealed class LeaderApi(ClusterView cluster)
         }
     }
 
-    private static string? FindIneligibilityReason(MembersView view, MemberView member) =>
+    private static string? FindIneligibilityReason(
+        MembersView view,
+        MemberView member,
+        IReadOnlyList<MemberReport> reports
+    ) =>
         member.Node == view.Leader ? $"{member.Node} is already the leader"
         : member.Member is not { Role: MemberRole.Voter, IsWitness: false }
             ? $"{member.Node} is not a voter with a full copy of the data"
         : !member.IsReachable ? $"{member.Node} hasn't responded for {member.SilentFor.TotalSeconds:0} s"
+        : reports.Any(report => report.Node == member.Node && report.Vitals is { IsHalted: true })
+            ? $"the state machine of {member.Node} has halted"
         : null;
 
     private async Task<NodeId?> ReadAsync(RequestContext exchange)

@@ -13,7 +13,7 @@ internal sealed class MembersApi(ClusterView cluster)
     private static readonly string[] Verbs = ["add", "add_learner", "add_witness", "promote", "demote", "remove"];
 
     // The caller expects a response within a second, especially when some members are down.
-    private static readonly TimeSpan MemberTimeout = TimeSpan.FromMilliseconds(500);
+    internal static readonly TimeSpan MemberTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly ClusterReport _report = new(cluster);
 

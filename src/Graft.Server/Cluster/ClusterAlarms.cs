@@ -28,16 +28,18 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
     /// <param name="status">This node's view of the group.</param>
     /// <param name="members">The members and their reachability.</param>
     /// <param name="reports">The members' own reports.</param>
+    /// <param name="spareVoters">The number of up-to-date voters beyond a quorum, which can be negative.</param>
     internal IReadOnlyList<ClusterAlarm> Of(
         GroupStatus status,
         IReadOnlyList<SeenMember> members,
-        IReadOnlyList<MemberReport> reports
+        IReadOnlyList<MemberReport> reports,
+        int spareVoters
     )
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         ClusterAlarm[] all =
         [
-            .. OfLeader(status, members),
+            .. OfLeader(status, members, spareVoters),
             .. members.SelectMany(member => OfMember(status, member)),
             .. reports.SelectMany(report => OfNode(report, members)),
             .. OfEffects(reports, members),
@@ -67,7 +69,11 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         }
     }
 
-    private static IEnumerable<ClusterAlarm> OfLeader(GroupStatus status, IReadOnlyList<SeenMember> members)
+    private static IEnumerable<ClusterAlarm> OfLeader(
+        GroupStatus status,
+        IReadOnlyList<SeenMember> members,
+        int spareVoters
+    )
     {
         int voters = members.Count(static member => member.Member.IsVoter);
         int up = members.Count(static member => member.Member.IsVoter && member.IsReachable);
@@ -92,7 +98,16 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                     "an election normally takes about a second; if this persists, check the network"
                 );
         }
-        else if (up >= needed && up - members.Count(static member => member.IsLagging) <= needed && voters > 1)
+        else if (spareVoters < 0 && up >= needed && members.Any(static member => member.IsLagging))
+        {
+            yield return new ClusterAlarm(
+                "lagging-quorum",
+                IsError: true,
+                "writes wait until a lagging voter has caught up",
+                "fewer than a quorum of voters are up to date"
+            );
+        }
+        else if (up >= needed && spareVoters <= 0 && voters > 1)
         {
             yield return new ClusterAlarm(
                 "no-tolerance",

@@ -108,7 +108,11 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
         while (
             dependent.View is var view
             && view.Leader != node
-            && FindObstacle(view.Membership, node, HasCaughtUp() && !await dependent.IsMemberHaltedAsync(node))
+            && (
+                await dependent.IsMemberHaltedAsync(node)
+                    ? "has stopped applying the application's data"
+                    : FindObstacle(view.Membership, node, HasCaughtUp())
+            )
                 is { } obstacle
         )
         {
