@@ -21,7 +21,7 @@ internal static class ReplicationProgress
         TimeSpan? limit = null
     )
     {
-        // Behind a port forward or a firewall, only the seed can tell whether there is an application.
+        // Behind a port forward or a firewall, only the seed can report whether there is an application.
         bool? hasProgram =
             vitals.All.Count > 0 ? vitals.Program is not null : await SeedHasProgramAsync(run, cancellation);
         if (hasProgram != true)

@@ -117,7 +117,7 @@ internal static class StatusText
 
     /// <summary>Formats the result of <c>--check</c> for a cluster that may have an archive.</summary>
     internal static string Check(ClusterHealth health, ArchiveVerdict archive) =>
-        (health.IsHealthy, archive.State) switch
+        (health.Word is "HEALTHY" or "UNKNOWN", archive.State) switch
         {
             (true, ArchiveState.Failing) =>
                 $"CRITICAL archive-failing: {Detail(health)} (run graft doctor for details)",

@@ -40,6 +40,13 @@ public sealed class ArchiveChecksTests
         Assert.StartsWith($"  {doctor}", checks.ToString(), StringComparison.Ordinal);
         Assert.Equal(doctor.StartsWith("ok", StringComparison.Ordinal) ? 1 : 0, checks.Count(CheckLevel.Ok));
         Assert.StartsWith(status, line, StringComparison.Ordinal);
+
+        // An unknown replication lag doesn't hide a problem with the archive.
+        Assert.StartsWith(
+            status.StartsWith("OK", StringComparison.Ordinal) ? "WARNING unknown" : status,
+            StatusText.Check(new ClusterHealth("UNKNOWN", 3, 3, 2), ArchiveVerdict.Of(vitals)),
+            StringComparison.Ordinal
+        );
     }
 
     private static NodeVitals VitalsOf(string kind, int position)

@@ -24,7 +24,13 @@ public sealed class HealthTests : IAsyncDisposable
         print("repaired")
         """;
 
-    private static readonly string[] Delays = ["has not caught up", "lag is unknown", "no health report"];
+    private static readonly string[] Delays =
+    [
+        "has not caught up",
+        "lag is unknown",
+        "no health report",
+        "application-moving",
+    ];
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-health-").FullName;
     private readonly CancellationTokenSource _bound = HangLimit.Start();
