@@ -229,7 +229,7 @@ public sealed class KnownGroupsTests : IAsyncDisposable
 
         await OtherGroupsTests.UntilAsync(_nodes[0].Group(), view =>
             view.Members.Count(static member => member.Member.Role != MemberRole.Learner) == kinds.Length
-            && view.Members.All(member => member.Address.Length > 0 && ClusterHealth.IsUp(view, member))
+            && view.Members.All(member => member.Address.Length > 0 && view.IsUp(member))
         );
         return await _nodes[0].Group().Roster.ListAsync(Limit, Cancellation);
     }

@@ -11,16 +11,11 @@ namespace Graft.Cli.Tests;
 [Trait("Tier", "All")]
 public sealed class ReplicationProgressTests : IAsyncDisposable
 {
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
-    private readonly List<GraftServer> _servers = [];
+    private readonly ReportingCluster _cluster = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        await Task.WhenAll(_servers.Select(static server => server.DisposeAsync().AsTask()));
-        _directory.Delete(recursive: true);
-    }
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Theory]
     [InlineData(CatchUpPhase.CaughtUp, 10, 90_000, 50_000, false)] // Busy.
@@ -190,8 +185,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         bool IsLagging(MembersView view)
         {
             now += TimeSpan.FromSeconds(3);
-            history.Record(view, now);
-            return history.IsLagging(view, new NodeId(3));
+            return history.Record(view, now).IsLagging(new NodeId(3));
         }
     }
 
@@ -256,21 +250,14 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     [Fact]
     public async Task A_voter_without_the_applications_data_is_reported()
     {
-        for (int i = 0; i < 3; i++)
-        {
-            await StartAsync(hasPages: i < 2);
-        }
-
-        GraftNode first = _servers[0].Node;
-        await OtherGroupsTests.UntilAsync(first.Group(), static view => view.Membership.IncomingVoters.Length == 3);
-        await first.CreateGroupAsync(ProgramNode.Pages, HangLimit.Duration, Token);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = HangLimit.Duration };
+        await _cluster.StartAsync();
+        await _cluster.Servers[0].Node.CreateGroupAsync(ProgramNode.Pages, HangLimit.Duration, Token);
 
         await Task.WhenAll(
-            UntilAsync(() => RunAsync("status", "--check"), "node2 has not caught up"),
-            UntilAsync(() => RunAsync("doctor"), "3 of 3 voters up; the cluster tolerates 0 failures"),
+            UntilAsync(() => _cluster.RunAsync("status", "--check"), "node2 has not caught up"),
+            UntilAsync(() => _cluster.RunAsync("doctor"), "3 of 3 voters up; the cluster tolerates 0 failures"),
             UntilAsync(
-                () => RunAsync("status", "-o", "table"),
+                () => _cluster.RunAsync("status", "-o", "table"),
                 "DEGRADED  3/3 voters up, tolerates 0 failures",
                 "node2 has not caught up"
             ),
@@ -281,7 +268,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
 
         Task UntilReportedAsync(string route) =>
             UntilAsync(
-                () => http.GetStringAsync(new Uri($"http://{_servers[0].Address}/api/v1/{route}"), Token),
+                () => _cluster.GetAsync(route),
                 "\"application\":",
                 "no-tolerance",
                 "\"health\":\"DEGRADED\",\"can_lose\":0",
@@ -299,13 +286,23 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         Assert.Matches("start it with graft run", (vitals with { Pages = view }).DescribeLagging(view.Members[2]));
     }
 
-    // As behind a port forward, no member has sent a report.
+    // As behind a port forward, no member can be reached at its own address.
     private async Task<string> QueryThroughSeedAsync()
     {
-        Invocation run = GraftProgram.Read(["status", "-c", $"{_servers[0].Address}"], new TestTerminal().Terminal);
+        Invocation run = GraftProgram.Read(
+            ["status", "-c", $"{_cluster.Servers[0].Address}"],
+            new TestTerminal().Terminal
+        );
+        if (await MembersQuery.QueryAsync(run, Token) is not { View: var view })
+        {
+            return "no leader";
+        }
+
+        view = view with { Members = [.. view.Members.Select(static member => member with { Address = "" })] };
+        MemberHealth vitals = await HealthReports.QueryAsync(run, view, Token);
         return
-            await MembersQuery.QueryAsync(run, Token) is { } found
-            && await ReplicationProgress.AddPagesAsync(run, found.View, MemberHealth.None, Token) is { Pages: not null }
+            await ReplicationProgress.AddPagesAsync(run, view, vitals, Token)
+                is { Pages: not null, IsIncomplete: false }
             ? "found the page group"
             : "no page group";
     }
@@ -322,7 +319,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     }
 
     // Three voters, of which the last has the given progress.
-    private static MembersView View(ulong last, ulong match, CatchUpPhase phase = CatchUpPhase.CaughtUp)
+    internal static MembersView View(ulong last, ulong match, CatchUpPhase phase = CatchUpPhase.CaughtUp)
     {
         MemberView[] members = [Voter(1, last), Voter(2, last), Voter(3, match) with { Phase = phase }];
         var membership = Membership.Of([.. members.Select(static member => member.Member)]);
@@ -347,36 +344,5 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
                 SilentFor = TimeSpan.Zero,
                 IsReachable = true,
             };
-    }
-
-    private async Task<string> RunAsync(params string[] typed)
-    {
-        var terminal = new TestTerminal();
-        await terminal.RunAsync([.. typed, "-c", $"{_servers[0].Address}"]);
-        return terminal.Out;
-    }
-
-    private async Task StartAsync(bool hasPages)
-    {
-        var options = new ServerOptions
-        {
-            DataDirectory = Path.Join(_directory.FullName, $"{_servers.Count}"),
-            Name = $"node{_servers.Count}",
-            Listen = new NodeAddress("127.0.0.1", 0),
-            Found = _servers.Count == 0,
-            ConfigureNode = static node =>
-                (node.SegmentBytes, node.LogCacheBytes, node.DependentGroup) = (5 << 20, 9 << 20, ProgramNode.Pages),
-        };
-        if (_servers.Count > 0)
-        {
-            options.Join.Add(_servers[0].Address);
-        }
-
-        var parts = new ServerParts
-        {
-            Machines = group => hasPages && group == ProgramNode.Pages ? new OtherGroupsTests.Idle() : null,
-            Vitals = static vitals => vitals with { Program = "site", IsProgramUp = true },
-        };
-        _servers.Add(await GraftServer.StartAsync(options, parts, Token));
     }
 }

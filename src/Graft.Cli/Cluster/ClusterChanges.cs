@@ -54,7 +54,7 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
         (_leadership, _seen, _isLost) = ((view.Leader, view.Term), now, false);
         foreach (MemberView member in view.Members)
         {
-            bool isUp = ClusterHealth.IsUp(view, member);
+            bool isUp = view.IsUp(member);
             bool hasCaughtUp =
                 member.Lag == 0
                 && vitals is { IsLagUnknown: false } and not { Program: not null, Pages: null }

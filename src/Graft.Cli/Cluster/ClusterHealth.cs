@@ -5,7 +5,7 @@ namespace Graft.Cli;
 /// <summary>A summary of a cluster's health and remaining fault tolerance.</summary>
 /// <param name="Word">
 /// HEALTHY, DEGRADED, NO QUORUM, HALTED (no member applies writes), NO LEADER (enough voters respond, but none is
-/// elected) or UNKNOWN (no problem was found, but the replication lag is unknown).
+/// elected) or UNKNOWN (no problem was found, but the replication lag or a member's health is unknown).
 /// </param>
 /// <param name="Voters">The number of voters.</param>
 /// <param name="Up">The number of voters that respond.</param>
@@ -32,12 +32,6 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     /// </summary>
     internal int Troubled { get; init; }
 
-    /// <summary>
-    /// Whether a member responds. A new leader gives every member a grace period, but a member not yet heard from does
-    /// not count as up: a rolling restart would otherwise move on too early.
-    /// </summary>
-    internal static bool IsUp(MembersView view, MemberView member) => view.IsUp(member);
-
     /// <summary>Returns whether the leader or the members that are up have changed between two views.</summary>
     internal static bool HasChanged(MembersView before, MembersView? after) =>
         after is null
@@ -57,10 +51,10 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
         {
             NodeVitals? own = vitals.Find(member.Node);
             troubled += own?.Trouble.Length > 0 ? 1 : 0;
-            isAnyWell |= !member.Member.IsWitness && IsUp(view, member) && own is not { IsHalted: true };
+            isAnyWell |= !member.Member.IsWitness && view.IsUp(member) && own is not { IsHalted: true };
         }
 
-        if (vitals.IsLagUnknown)
+        if (vitals.IsIncomplete)
         {
             health = health with { Word = health.IsHealthy ? "UNKNOWN" : health.Word, GroupsCanLose = 0 };
         }
@@ -109,7 +103,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     internal static ClusterHealth Of(MembersView view)
     {
         MemberView[] voters = [.. view.Members.Where(member => member.Member.IsVoter)];
-        int up = voters.Count(member => IsUp(view, member));
+        int up = voters.Count(view.IsUp);
         int needed = view.Membership.Quorum.Incoming.Size;
         return new ClusterHealth(
             up == voters.Length ? "HEALTHY"

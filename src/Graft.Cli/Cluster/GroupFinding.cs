@@ -63,11 +63,7 @@ internal sealed record GroupFinding(
                     )
                 );
             }
-            else if (
-                member.Member.IsVoter
-                && !ClusterHealth.IsUp(row.View, member)
-                && (ClusterHealth.IsUp(view, known) || !known.Member.IsVoter)
-            )
+            else if (member.Member.IsVoter && !row.View.IsUp(member) && (view.IsUp(known) || !known.Member.IsVoter))
             {
                 findings.Add(
                     new GroupFinding(

@@ -26,7 +26,7 @@ internal static class LostMember
                 : view.Members.FirstOrDefault(other =>
                     other.Node != member.Node
                     && other.Address == member.Address
-                    && ClusterHealth.IsUp(view, other)
+                    && view.IsUp(other)
                     && other.SilentFor < member.SilentFor
                 );
         string remove = $"graft member remove {NodeNames.Unique(view, member)}{commandSuffix}";

@@ -108,7 +108,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
                 !isLastAttempt
                 && view.Members.Any(member =>
                     !member.Member.IsWitness
-                    && ClusterHealth.IsUp(view, member)
+                    && view.IsUp(member)
                     && !full.Exists(node => node.Server.Node == member.Node)
                 );
             return listing.AreAllOlder && !isAnyMissing ? None : null;
@@ -209,7 +209,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         var addresses = new List<NodeAddress>();
         foreach (MemberView member in view.Members)
         {
-            if (ClusterHealth.IsUp(view, member) && member.Address.Length > 0)
+            if (view.IsUp(member) && member.Address.Length > 0)
             {
                 addresses.Insert(member.Node == view.Leader ? 0 : addresses.Count, NodeAddress.Parse(member.Address));
             }

@@ -21,16 +21,13 @@ internal static class ReplicationProgress
         TimeSpan? limit = null
     )
     {
-        // Behind a port forward or a firewall, only the seed can report whether there is an application.
-        bool? hasProgram =
-            vitals.All.Count > 0 ? vitals.Program is not null : await SeedHasProgramAsync(run, cancellation);
-        if (hasProgram != true)
+        if (vitals.Program is null)
         {
-            return vitals with { IsLagUnknown = hasProgram is null };
+            return vitals with { IsLagUnknown = vitals is { All.Count: 0, Unreported.Count: > 0 } };
         }
 
         // Unless the application is up, the group may have no leader, or may not exist yet.
-        bool expectsLeader = vitals.Program is not { IsHealthy: false };
+        bool expectsLeader = vitals.Program.IsHealthy || vitals.IsProgramUnknown;
         TimeSpan timeout = expectsLeader ? Limit(run, limit) : BriefTimeout;
         MembersView? pages = await TryListAsync(run, view, ProgramNode.Pages, timeout, cancellation);
         return vitals with { Pages = pages, IsLagUnknown = pages is null && expectsLeader };
@@ -117,7 +114,7 @@ internal static class ReplicationProgress
         List<NodeId> lagging =
         [
             .. from member in voters.Members
-            where member.Member is { IsVoter: true, IsWitness: false } && ClusterHealth.IsUp(voters, member)
+            where member.Member is { IsVoter: true, IsWitness: false } && voters.IsUp(member)
             where !first.HasCaughtUp(member.Node, first.Last)
             select member.Node,
         ];
@@ -152,33 +149,11 @@ internal static class ReplicationProgress
                 voters.Find(node) is { } member && voters.IsUp(member) && !lagging.Contains(node)
             );
 
-    // Returns null if no seed responds. Like MemberHealth, doesn't count rejected credentials as a missing report.
-    private static async Task<bool?> SeedHasProgramAsync(Invocation run, CancellationToken cancellation)
-    {
-        TimeSpan timeout = Limit(run, MembersView.CatchUpTimeout);
-        foreach (NodeAddress seed in run.Seeds.Addresses.Where(seed => run.Lines.Find(seed) is not null))
-        {
-            try
-            {
-                NodeReport report = await NodeReport.QueryAsync(run, seed, timeout, isMeasured: false, cancellation);
-                return report.Vitals.Program.Length > 0;
-            }
-            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
-            {
-                if (failed.Failure.Code == FailureCode.Auth)
-                {
-                    return false;
-                }
-            }
-        }
-
-        return null;
-    }
-
     private static TimeSpan Limit(Invocation run, TimeSpan? limit) => limit < run.Timeout ? limit.Value : run.Timeout;
 
-    // A node forwards the call to the group's leader, but only if the node belongs to the group.
-    private static async Task<MembersView?> TryListAsync(
+    /// <summary>Queries a group's leader over the open connections. Returns null if the leader doesn't respond.</summary>
+    /// <remarks>A node forwards the call to the group's leader, but only if the node belongs to the group.</remarks>
+    internal static async Task<MembersView?> TryListAsync(
         Invocation run,
         MembersView view,
         GroupId group,

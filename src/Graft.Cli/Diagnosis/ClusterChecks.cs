@@ -58,11 +58,10 @@ internal static class ClusterChecks
 
         try
         {
-            OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
-            MemberHealth vitals = MemberHealth.None with { Groups = groups };
-            if (ClusterHealth.Of(view).HasQuorum)
+            MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation);
+            if (vitals.HasQuorum(view))
             {
-                vitals = await MemberHealth.QueryAsync(run, view, cancellation) with { Groups = groups };
+                vitals = vitals with { Groups = await OtherGroups.QueryAsync(run, view, cancellation) };
                 vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
                 vitals = await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation);
             }
@@ -76,15 +75,11 @@ internal static class ClusterChecks
                 return await AddAsync(checks, run, connection, backupAge, cancellation, isRepeated: true);
             }
 
-            AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, groups, vitals);
-            if (vitals.IsLagUnknown)
-            {
-                checks.Add(CheckLevel.Warn, ReplicationProgress.LagUnknown, "no leader responded; check again");
-            }
+            AddMembers(checks, vitals.WithHighestLag(view), run.Seeds.CommandSuffix, vitals);
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
         {
-            AddMembers(checks, view, run.Seeds.CommandSuffix);
+            AddMembers(checks, view, run.Seeds.CommandSuffix, MemberHealth.None with { IsLagUnknown = true });
             checks.Add(
                 CheckLevel.Fail,
                 $"the state of any groups other than the default group is unknown: {failed.Failure.Message}",
@@ -98,17 +93,15 @@ internal static class ClusterChecks
     /// <param name="checks">Receives the results.</param>
     /// <param name="view">The members.</param>
     /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
-    /// <param name="groups">The application's other Raft groups, or null if there are none.</param>
     /// <param name="vitals">The voters' progress, or null if it wasn't queried.</param>
     internal static void AddMembers(
         Checks checks,
         MembersView view,
         string commandSuffix = "",
-        OtherGroups? groups = null,
         MemberHealth? vitals = null
     )
     {
-        groups ??= OtherGroups.None;
+        OtherGroups groups = vitals?.Groups ?? OtherGroups.None;
         IReadOnlyList<MemberView> lagging = vitals?.Lagging ?? [];
         ClusterHealth health = ClusterHealth.Of(view, groups) with { SpareVoters = vitals?.SpareVoters };
         checks.Add(
@@ -116,21 +109,20 @@ internal static class ClusterChecks
             $"{(view.Find(view.Leader) is { } leader ? NodeNames.Name(leader) : view.Leader.ToString())} is the "
                 + $"leader in term {view.Term.Value}"
         );
-        checks.Add(
-            health.CanLose > 0 ? CheckLevel.Ok
-                : health.SpareVoters < 0 ? CheckLevel.Fail
-                : CheckLevel.Warn,
-            $"{health.Up} of {Words.Count(health.Voters, "voter")} up; "
-                + $"the cluster tolerates {Words.Count(health.CanLose, "failure")}",
-            health.CanLose > 0 ? ""
-                : health.SpareVoters < 0 ? "writes wait until a lagging voter has caught up"
-                : health.Voters < 3
-                    ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
-                : health.Up > health.Needed && health.SpareVoters != 0
-                    ? "the groups below tolerate fewer failures than the default group"
-                : "one more failure stops all writes",
-            health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""
-        );
+        if (vitals is { IsIncomplete: true })
+        {
+            checks.Add(
+                CheckLevel.Warn,
+                $"the fault tolerance can't be verified: {vitals.Gap}",
+                "run this command again; if the warning persists, check the network and the nodes' logs"
+            );
+        }
+
+        if (vitals is not { IsIncomplete: true } || health.CanLose == 0)
+        {
+            AddTolerance(checks, health);
+        }
+
         foreach (GroupFinding finding in GroupFinding.Of(view, groups))
         {
             checks.Add(finding.Level, finding.Text, finding.Advice, finding.Command + commandSuffix);
@@ -157,7 +149,7 @@ internal static class ClusterChecks
         foreach (MemberView member in view.Members)
         {
             string name = NodeNames.Name(member);
-            if (!ClusterHealth.IsUp(view, member))
+            if (!view.IsUp(member))
             {
                 (string advice, string command) = LostMember.Advice(view, member, commandSuffix);
                 checks.Add(
@@ -425,6 +417,23 @@ internal static class ClusterChecks
         }
     }
 
+    private static void AddTolerance(Checks checks, ClusterHealth health) =>
+        checks.Add(
+            health.CanLose > 0 ? CheckLevel.Ok
+                : health.SpareVoters < 0 ? CheckLevel.Fail
+                : CheckLevel.Warn,
+            $"{health.Up} of {Words.Count(health.Voters, "voter")} up; "
+                + $"the cluster tolerates {Words.Count(health.CanLose, "failure")}",
+            health.CanLose > 0 ? ""
+                : health.SpareVoters < 0 ? "writes wait until a lagging voter has caught up"
+                : health.Voters < 3
+                    ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
+                : health.Up > health.Needed && health.SpareVoters != 0
+                    ? "the groups below tolerate fewer failures than the default group"
+                : "one more failure stops all writes",
+            health.Voters < 3 ? "graft start ADDRESS -c PEER" : ""
+        );
+
     private static void AddLeaderless(Checks checks, Invocation run, LeaderlessView? view)
     {
         if (view is null)
@@ -471,10 +480,7 @@ internal static class ClusterChecks
         CancellationToken cancellation
     )
     {
-        MemberView[] up =
-        [
-            .. view.Members.Where(member => ClusterHealth.IsUp(view, member) && member.Address.Length > 0),
-        ];
+        MemberView[] up = [.. view.Members.Where(member => view.IsUp(member) && member.Address.Length > 0)];
         Task<NodeReport>[] queries =
         [
             .. up.Select(member =>

@@ -37,7 +37,7 @@ internal static class HealthFormatter
             .. leader.LogBytes is { } log ? [$"log {Words.Bytes(log)}"] : Array.Empty<string>(),
             vitals.BackupAge is { } age ? $"last backup {Durations.Roughly(age)} ago"
             // Each node only knows about the backups that were downloaded from that node.
-            : view.Members.All(member => ClusterHealth.IsUp(view, member)) ? "no backup recorded"
+            : view.Members.All(view.IsUp) ? "no backup recorded"
             : "no backup recorded on the reachable nodes",
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
@@ -206,7 +206,7 @@ internal static class HealthFormatter
     internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
     {
         ArchiveText.WriteJson(json, vitals.Archive);
-        ProgramText.WriteJson(json, vitals.Program);
+        ProgramText.WriteJson(json, view, vitals);
         if (vitals.Find(view.Leader) is { } leader)
         {
             Write(json, "commitsPerSecond", leader.Commits is null ? null : PerSecond(leader));

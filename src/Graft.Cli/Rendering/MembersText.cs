@@ -87,7 +87,7 @@ internal static class MembersText
             json.WriteString("address", member.Address);
             json.WriteString("role", NodeNames.RoleOf(member.Member, view.Leader));
             json.WriteBoolean("voter", member.Member.IsVoter);
-            json.WriteBoolean("reachable", ClusterHealth.IsUp(view, member));
+            json.WriteBoolean("reachable", view.IsUp(member));
             json.WriteString("phase", member.Phase.ToString());
             json.WriteNumber("index", member.Match.Value);
             json.WriteNumber("trailsBy", member.Lag);

@@ -29,7 +29,9 @@ internal static class ProgramText
             }
         }
 
-        return $"application {PlainText.Of(verdict.Name)} {verdict.Describe(active)}"
+        return $"application {PlainText.Of(verdict.Name)} "
+            + (vitals.IsProgramUnknown ? "may be running on a node that sent no report" : verdict.Describe(active))
+            + (vitals.IsProgramMoving(view) ? ", and is about to move to the leader" : "")
             + (verdict.Restarts > 0 ? $"   {Words.Count(verdict.Restarts, "restart")}" : "")
             + (verdict.State is ProgramState.Standby or ProgramState.Waiting ? $"; {Details}" : "")
             + $"\n{problems}";
@@ -58,15 +60,21 @@ internal static class ProgramText
     }
 
     /// <summary>Writes the cluster's <c>application</c> object, if there is an application.</summary>
-    internal static void WriteJson(Utf8JsonWriter json, ProgramVerdict? verdict)
+    internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
     {
-        if (verdict is not null)
+        if (vitals.Program is { } verdict)
         {
+            bool isMoving = vitals.IsProgramMoving(view);
             json.WriteStartObject("application");
             json.WriteString("name", verdict.Name);
-            json.WriteString("state", verdict.Key);
+            json.WriteString("state", vitals.ProgramKey);
             json.WriteString("node", verdict.Active?.Name);
-            json.WriteBoolean("healthy", verdict.IsHealthy);
+            json.WriteBoolean("healthy", verdict.IsHealthy && !isMoving);
+            if (isMoving)
+            {
+                json.WriteBoolean("moving", true);
+            }
+
             json.WriteNumber("restarts", verdict.Restarts);
             json.WriteEndObject();
         }

@@ -30,8 +30,8 @@ internal static class StatusText
             : Advice(view, commandSuffix) is { Length: > 0 } down ? down
             : HealthFormatter.Advice(view, vitals);
         string scope =
-            vitals.WhyGroupsUnknown is not null ? " (default group only)"
-            : vitals.IsLagUnknown ? $" ({ReplicationProgress.LagUnknown})"
+            vitals.IsIncomplete ? $" ({vitals.Gap})"
+            : vitals.WhyGroupsUnknown is not null ? " (default group only)"
             : "";
         return $"{cluster}  {ClusterHealth.Of(view, vitals)}{scope}\n\n{MembersText.Table(view, vitals, shape)}\n"
             + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Lagging(vitals)}"
@@ -96,7 +96,8 @@ internal static class StatusText
                     + $"term={view.Term.Value} index={(vitals.Pages ?? view).Last.Value} "
                     + $"tolerance={health.CanLose} maxlag={lag}"
             )
-            + (vitals.Program is { } program ? $" application={program.Key}" : "")
+            + (vitals.ProgramKey is { } state ? $" application={state}" : "")
+            + (vitals.IsProgramMoving(view) ? " moving=true" : "")
             + (vitals.WhyGroupsUnknown is null ? "" : " groups=unknown")
             + (vitals.IsLagUnknown ? " lag=unknown" : "");
     }
@@ -116,6 +117,7 @@ internal static class StatusText
                 + $"{Detail(health)}{(health.Troubled > 0 ? " (run graft doctor for details)" : "")}";
 
     /// <summary>Formats the result of <c>--check</c> for a cluster that may have an archive.</summary>
+    /// <remarks>Nodes that can't verify must not fail the check, because rolling upgrades wait for it.</remarks>
     internal static string Check(ClusterHealth health, ArchiveVerdict archive) =>
         (health.Word is "HEALTHY" or "UNKNOWN", archive.State) switch
         {
@@ -129,11 +131,12 @@ internal static class StatusText
             _ => Check(health),
         };
 
-    internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals) =>
+    internal static string Json(ClusterId cluster, MembersView view, MemberHealth vitals, StatusCheck? check = null) =>
         JsonText.OfKind("ClusterStatus", json =>
         {
             ClusterHealth health = ClusterHealth.Of(view, vitals);
             json.WriteString("cluster", cluster.ToString());
+            check?.WriteJson(json);
             WriteHealth(json, health);
             json.WriteNumber("canLose", health.CanLose);
             if (vitals.Unreported.Count > 0)
@@ -162,9 +165,11 @@ internal static class StatusText
             MembersText.WriteJson(json, view, vitals);
         });
 
-    internal static string Json(ClusterId cluster, LeaderlessView view) => JsonText.OfKind("ClusterStatus", json =>
+    internal static string Json(ClusterId cluster, LeaderlessView view, StatusCheck? check = null) =>
+        JsonText.OfKind("ClusterStatus", json =>
         {
             json.WriteString("cluster", cluster.ToString());
+            check?.WriteJson(json);
             WriteHealth(json, ClusterHealth.Of(view));
             json.WriteNumber("term", view.Seen.Term.Value);
             json.WriteNumber("applied", view.Seen.Applied.Value);
@@ -210,7 +215,7 @@ internal static class StatusText
 
     internal static string Advice(MembersView view, string commandSuffix = "")
     {
-        MemberView? down = view.Members.FirstOrDefault(member => !ClusterHealth.IsUp(view, member));
+        MemberView? down = view.Members.FirstOrDefault(member => !view.IsUp(member));
         return down is not null && LostMember.Advice(view, down, commandSuffix) is var (text, command)
             ? $"next: {text}: {command}\n"
             : "";

@@ -168,7 +168,7 @@ internal static class ConfigurationVerb
             (client, cancel) => client.Roster.ListAsync(default, cancel),
             cancellation
         );
-        NodeVitals? leader = (await MemberHealth.QueryAsync(run, view, cancellation)).Find(view.Leader);
+        NodeVitals? leader = (await HealthReports.QueryAsync(run, view, cancellation)).Find(view.Leader);
         await run.Terminal.Out.WriteAsync(
             Render(
                 view,

@@ -52,7 +52,7 @@ internal static class LeaderVerb
                 MemberView? member = name is null ? null : NodeNames.FindMember(view, name);
                 if (run.Typed.GetValue(dryRun))
                 {
-                    MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation);
+                    MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation);
                     vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
                     view = view.WithLagOf(vitals.Pages);
                     member = member is null ? LikelySuccessor(view, vitals) : view.Find(member.Node)!;
@@ -103,8 +103,8 @@ internal static class LeaderVerb
     private static MemberView LikelySuccessor(MembersView view, MemberHealth vitals) =>
         view.Members.Where(member =>
                 member.Node != view.Leader
-                && member.Member.IsVoter
-                && ClusterHealth.IsUp(view, member)
+                && member.Member is { IsVoter: true, IsWitness: false }
+                && IsResponsive(view, member, vitals)
                 && vitals.Find(member.Node) is not { IsHalted: true }
             )
             .MinBy(member => (LeadershipTransfers.IsUnlikelySuccessor(vitals.Pages, member.Node), member.Lag))
@@ -115,6 +115,9 @@ internal static class LeaderVerb
                 Hints = ["graft status"],
             }
         );
+
+    private static bool IsResponsive(MembersView view, MemberView member, MemberHealth vitals) =>
+        view.IsUp(member) && !vitals.Silent.Any(silent => silent.Node == member.Node);
 
     private static async Task<string?> FindObstacleAsync(
         Invocation run,
@@ -128,10 +131,14 @@ internal static class LeaderVerb
         return member.Node == view.Leader ? null
             : vitals.Find(member.Node) is { IsHalted: true } ? $"the state machine of {name} has halted"
             : !member.Member.IsVoter ? $"{name} is not a voter"
-            : !member.IsReachable ? $"{name} has not responded recently"
+            : member.Member.IsWitness ? $"{name} is a witness, which stores no data"
+            : !IsResponsive(view, member, vitals) ? $"{name} has not responded recently"
             : vitals.IsLagUnknown
                 ? throw new FailureException(
                     new Failure(FailureCode.NoQuorum, $"can't predict the transfer: {ReplicationProgress.LagUnknown}")
+                    {
+                        Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
+                    }
                 )
             : await PredictAsync() is { } obstacle ? $"{name} {obstacle}"
             : null;

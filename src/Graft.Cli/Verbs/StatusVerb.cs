@@ -55,20 +55,14 @@ internal static class StatusVerb
                 () => PollAsync(run, connection, cancellation),
                 found => QueryHealthAsync(run, found, isCheck, cancellation)
             );
-            bool isMoving = view is not null && vitals.IsProgramMoving(view);
-            ClusterHealth health = view is not null ? ClusterHealth.Of(view, vitals) : ClusterHealth.Of(seen!);
-            ArchiveVerdict archive = vitals.Archive;
+            StatusCheck? result =
+                !isCheck ? null
+                : view is null ? StatusCheck.Of(seen!)
+                : StatusCheck.Of(view, vitals);
             await run.Terminal.ShowAsync(
-                isCheck && !run.IsJson
-                    ? $"{Summarize(health, vitals, isMoving)}{SummarizeLag(vitals)}{SummarizeGroups(view, vitals)}\n"
-                    : Render(run, cluster, view, vitals, seen)
+                result is null || run.IsJson ? Render(run, cluster, view, vitals, seen, result) : $"{result.Summary}\n"
             );
-
-            // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
-            bool isArchiveWell = archive.State is not (ArchiveState.Failing or ArchiveState.Unverified);
-            bool isWell = health.IsHealthy && isArchiveWell && vitals.Program is not { IsHealthy: false };
-            return isWell && vitals.Unreported.Count == 0 && !isMoving ? 0
-                : isCheck ? (int)FailureCode.Findings
+            return result is { HasPassed: false } ? (int)FailureCode.Findings
                 : view is null ? (int)FailureCode.NoQuorum
                 : 0;
         });
@@ -104,10 +98,10 @@ internal static class StatusVerb
         TimeSpan? lagTimeout = null
     )
     {
-        MemberHealth vitals = await MemberHealth.QueryAsync(run, view, cancellation, isThorough: isCheck);
+        MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck);
 
         // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
-        if (!ClusterHealth.Of(view).HasQuorum)
+        if (!vitals.HasQuorum(view))
         {
             return vitals;
         }
@@ -162,51 +156,23 @@ internal static class StatusVerb
         }
     }
 
-    private static string Summarize(ClusterHealth health, MemberHealth vitals, bool isMoving)
-    {
-        string line = StatusText.Check(health, vitals.Archive);
-        if (vitals.Unreported.Count == 0 && !vitals.IsLagUnknown)
-        {
-            line = ProgramText.Check(line, vitals.Program);
-            return isMoving && line.StartsWith("OK ", StringComparison.Ordinal)
-                ? $"WARNING application-moving: {line[3..]}"
-                : line;
-        }
-
-        // The application may be running on a member that sent no report.
-        line = ProgramText.Check(line, vitals.Program is { Active: null } ? null : vitals.Program);
-        return (line.StartsWith("OK ", StringComparison.Ordinal) ? $"WARNING unknown: {line[3..]}" : line)
-            + (
-                vitals.Unreported.Count == 0
-                    ? $"; {ReplicationProgress.LagUnknown}"
-                    : $"; no health report from {string.Join(", ", vitals.Unreported.Select(NodeNames.Name))}"
-            );
-    }
-
-    private static string SummarizeLag(MemberHealth vitals) =>
-        string.Concat(vitals.Lagging.Select(member => $"; {vitals.DescribeLagging(member)}"));
-
-    private static string SummarizeGroups(MembersView? view, MemberHealth vitals) =>
-        view is not null && GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings
-            ? $"; {string.Join("; ", findings.Select(static finding => finding.Text))} (run graft doctor for details)"
-            : "";
-
     private static string Render(
         Invocation run,
         ClusterId cluster,
         MembersView? view,
         MemberHealth vitals,
-        LeaderlessView? seen
+        LeaderlessView? seen,
+        StatusCheck? check = null
     )
     {
         if (view is null)
         {
             return run.IsJson
-                ? StatusText.Json(cluster, seen!)
+                ? StatusText.Json(cluster, seen!, check)
                 : StatusText.ForPeople(cluster, seen!, run.Shape, run.Seeds.CommandSuffix);
         }
 
-        return run.IsJson ? StatusText.Json(cluster, view, vitals)
+        return run.IsJson ? StatusText.Json(cluster, view, vitals, check)
             : run.Shape.IsCsv ? MembersText.Table(view, vitals, run.Shape)
             : StatusText.ForPeople(cluster, view, vitals, run.Shape, run.Seeds.CommandSuffix);
     }

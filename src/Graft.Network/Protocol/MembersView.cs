@@ -158,6 +158,7 @@ public sealed record MembersView(
             : null;
 
     /// <summary>Returns whether a member responds. A member that a new leader hasn't heard from does not.</summary>
+    /// <remarks>A new leader's grace period must not let a rolling restart move on too early.</remarks>
     internal bool IsUp(MemberView member) =>
         member.Node == Leader || (member.IsReachable && member.Phase != CatchUpPhase.Unheard);
 

@@ -5,28 +5,20 @@ using Graft.Network;
 namespace Graft.Server;
 
 /// <summary>
-/// Builds Graft's native cluster report for the console: <c>/api/v1/cluster</c> and the <c>status</c> event. Never
-/// blocks: callers that want other members' reports must fetch them first.
+/// Builds Graft's native cluster report for the console: <c>/api/v1/cluster</c> and the <c>status</c> event.
 /// </summary>
 internal sealed class ClusterReport(ClusterView cluster)
 {
     /// <param name="status">This node's view of the group.</param>
-    /// <param name="view">
-    /// The leader's view, or null if the leader didn't respond. Needed because a follower has no link to the other
-    /// followers.
-    /// </param>
-    /// <param name="pages">The view of the page group's leader under <c>graft run</c>, or null.</param>
-    /// <param name="reports">The members' own reports, if they were queried.</param>
-    internal JsonObject Of(
-        GroupStatus status,
-        MembersView? view,
-        MembersView? pages,
-        IReadOnlyList<MemberReport>? reports = null
-    )
+    /// <param name="evidence">The leaders' views and the members' reports.</param>
+    /// <param name="showsReports">Whether to describe each member by its own report (<c>scope=all</c>).</param>
+    internal JsonObject Of(GroupStatus status, HealthEvidence evidence, bool showsReports = false)
     {
+        (MembersView? view, MembersView? pages) = (evidence.Group?.View, evidence.Pages?.View);
         var nodes = new JsonArray();
         int reachable = 0;
-        IReadOnlyList<MemberReport> known = reports ?? cluster.Watch.Poll();
+        IReadOnlyList<MemberReport> known = evidence.Reports;
+        IReadOnlyList<MemberReport>? reports = showsReports ? known : null;
         List<SeenMember> all = [];
         foreach (Member member in status.Membership.Members)
         {
@@ -61,7 +53,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                 lag = Math.Max(lag ?? 0, replica.Lag);
             }
 
-            bool isLagging = isReachable && IsLagging(member, view, pages);
+            bool isLagging = isReachable && evidence.IsLagging(member);
             if (isLagging)
             {
                 node["lagging"] = true;
@@ -89,13 +81,9 @@ internal sealed class ClusterReport(ClusterView cluster)
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
         int lagging = all.Count(static member => member.IsLagging);
-        int spare = reachable - quorum.Size;
-        if (lagging > 0)
-        {
-            // A new machine doesn't vote in the page group yet, so each group has its own quorum.
-            spare = Math.Min(CountSpare(view, cluster.Leader) ?? spare, CountSpare(pages, cluster.PageLeader) ?? spare);
-        }
-
+        int spare = lagging > 0 ? evidence.CountPossibleSpares(all) : reachable - quorum.Size;
+        string? gap = status.Leader is null ? null : evidence.FindGap(all);
+        int canLose = status.Leader is null ? 0 : Math.Min(spare, evidence.CountVerifiedSpares(all));
         return new JsonObject
         {
             ["observed_by"] = status.Node.ToString(),
@@ -114,19 +102,14 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["reachable"] = reachable,
                 ["tolerance"] = quorum.Tolerance,
             },
-            ["health"] = HealthOf(status, known, quorum, reachable, lagging),
-            ["can_lose"] = status.Leader is null ? 0 : Math.Max(0, spare),
+            ["health"] = FindProblem(status, known, quorum, reachable, lagging)
+                ?? (gap is null ? "HEALTHY" : "UNKNOWN"),
+            ["can_lose"] = Math.Max(0, canLose),
             ["alarms"] = new JsonArray([
-                .. cluster.Alarms.Of(status, all, known, spare).Select(static alarm => alarm.ToJson()),
+                .. cluster.Alarms.Of(status, all, known, spare, gap).Select(static alarm => alarm.ToJson()),
             ]),
             ["explanation"] = status.Explain(),
         };
-
-        int? CountSpare(MembersView? group, LeaderView leader) =>
-            group?.CountSpareVoters(node =>
-                all.Find(each => each.Member.Id == node) is { IsReachable: true } member
-                && !(member.IsLagging && leader.IsLagging(node))
-            );
     }
 
     /// <summary>Describes the effect of a membership change, or the reason why the change would be rejected.</summary>
@@ -153,7 +136,7 @@ internal sealed class ClusterReport(ClusterView cluster)
     }
 
     // Uses the same labels as graft status.
-    private static string HealthOf(
+    private static string? FindProblem(
         GroupStatus status,
         IReadOnlyList<MemberReport> reports,
         MajorityQuorum quorum,
@@ -172,7 +155,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                     ? "DEGRADED"
                     : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 })
                         ? "DEGRADED"
-                        : "HEALTHY";
+                        : null;
 
     // Adds a member's catch-up progress, which only the leader knows.
     private static void AddProgress(JsonObject node, MemberView? seen)
@@ -224,12 +207,6 @@ internal sealed class ClusterReport(ClusterView cluster)
 
     private static string NameOf(Member member) =>
         member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
-
-    // The views are cached, so skip a member that wasn't a voter yet in the default group's view.
-    private bool IsLagging(Member member, MembersView? view, MembersView? pages) =>
-        member is { Role: MemberRole.Voter, IsWitness: false }
-        && view?.Find(member.Id) is { Member.IsVoter: true }
-        && (cluster.Leader.IsLagging(member.Id) || (pages is not null && cluster.PageLeader.IsLagging(member.Id)));
 
     // The leader hears from all members. A follower knows only about itself and directly connected peers.
     private bool IsReachable(GroupStatus status, NodeId node) =>

@@ -37,10 +37,8 @@ internal sealed class ClusterStatusCache(ClusterView cluster, Timeline timeline)
 
     private async Task<(GroupStatus Status, string Text)> BuildAsync()
     {
+        HealthEvidence evidence = await HealthEvidence.CollectAsync(cluster, cluster.Watch.PollAsync());
         GroupStatus status = EventStream.WithoutJitter(await cluster.Group.StatusAsync());
-        return (
-            status,
-            EventWriter.Text(_report.Of(status, await cluster.Leader.GetAsync(), await cluster.PageLeader.GetAsync()))
-        );
+        return (status, EventWriter.Text(_report.Of(status, evidence)));
     }
 }

@@ -75,6 +75,11 @@ internal sealed class LeaderApi(ClusterView cluster)
 
         async Task<string?> PredictAsync(NodeId node)
         {
+            if (pages is null && reports.Any(static report => report.Vitals?.IsProgramUp == true))
+            {
+                return HealthEvidence.PageLagUnknown;
+            }
+
             string? obstacle = await LeadershipTransfers.PredictObstacleAsync(
                 node,
                 pages,
@@ -95,6 +100,8 @@ internal sealed class LeaderApi(ClusterView cluster)
         : member.Member is not { Role: MemberRole.Voter, IsWitness: false }
             ? $"{member.Node} is not a voter with a full copy of the data"
         : !member.IsReachable ? $"{member.Node} hasn't responded for {member.SilentFor.TotalSeconds:0} s"
+        : !MemberWatch.HasReported(member.Node, reports)
+            ? $"{member.Node} didn't send a health report to this node, and may be down"
         : reports.Any(report => report.Node == member.Node && report.Vitals is { IsHalted: true })
             ? $"the state machine of {member.Node} has halted"
         : null;

@@ -18,7 +18,7 @@ internal sealed class MembersApi(ClusterView cluster)
     private readonly ClusterReport _report = new(cluster);
 
     /// <summary>
-    /// Returns this node's view of the cluster. With <c>scope=all</c>, also collects each member's view.
+    /// Returns this node's view of the cluster. With <c>scope=all</c>, also includes each member's view.
     /// </summary>
     internal async Task ClusterAsync(RequestContext exchange)
     {
@@ -28,13 +28,8 @@ internal sealed class MembersApi(ClusterView cluster)
             throw new RequestRefusedException("scope must be 'all' or omitted");
         }
 
-        Task<MembersView?> viewQuery = cluster.Leader.GetAsync().AsTask();
-        Task<MembersView?> pagesQuery = cluster.PageLeader.GetAsync().AsTask();
-        IReadOnlyList<MemberReport>? reports = scope is null
-            ? null
-            : await cluster.Node.AskMembersAsync(cluster.Group.Id, MemberTimeout, exchange.Aborted);
-        (MembersView? view, MembersView? pages) = (await viewQuery, await pagesQuery);
-        JsonObject all = _report.Of(await cluster.Group.StatusAsync(), view, pages, reports);
+        HealthEvidence evidence = await HealthEvidence.CollectAsync(cluster, cluster.Watch.QueryAsync());
+        JsonObject all = _report.Of(await cluster.Group.StatusAsync(), evidence, showsReports: scope is not null);
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, all));
     }
 

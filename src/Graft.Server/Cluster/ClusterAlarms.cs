@@ -29,17 +29,20 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
     /// <param name="members">The members and their reachability.</param>
     /// <param name="reports">The members' own reports.</param>
     /// <param name="spareVoters">The number of up-to-date voters beyond a quorum, which can be negative.</param>
+    /// <param name="gap">The reason why the health is unknown, or null.</param>
     internal IReadOnlyList<ClusterAlarm> Of(
         GroupStatus status,
         IReadOnlyList<SeenMember> members,
         IReadOnlyList<MemberReport> reports,
-        int spareVoters
+        int spareVoters,
+        string? gap
     )
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         ClusterAlarm[] all =
         [
             .. OfLeader(status, members, spareVoters),
+            .. OfGap(gap),
             .. members.SelectMany(member => OfMember(status, member)),
             .. reports.SelectMany(report => OfNode(report, members)),
             .. OfEffects(reports, members),
@@ -174,6 +177,20 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             }
         }
     }
+
+    private ClusterAlarm[] OfGap(string? gap) =>
+        gap is null
+            ? []
+            :
+            [
+                new(
+                    "health-unknown",
+                    IsError: false,
+                    "the cluster's health can't be verified",
+                    gap,
+                    $"graft doctor{Here}"
+                ),
+            ];
 
     private IEnumerable<ClusterAlarm> OfMember(GroupStatus status, SeenMember member)
     {

@@ -9,38 +9,30 @@ namespace Graft.Server;
 /// </summary>
 internal sealed class LagHistory
 {
+    // Longer than the catch-up timeout, so that views at one-second intervals leave no gap between the two positions.
+    private static readonly TimeSpan RecentAgeMax = MembersView.CatchUpTimeout + TimeSpan.FromSeconds(2);
+
     private readonly Queue<(TimeSpan Time, LogIndex Last)> _recent = new();
+    private (TimeSpan Time, LogIndex Last)? _overdue;
     private Term _term;
 
-    // The highest index that the voters have had enough time to receive.
-    private LogIndex _goal;
-
     /// <summary>Records a view that has just arrived from the leader, with the time of a monotonic clock.</summary>
-    internal void Record(MembersView view, TimeSpan now)
+    internal GroupProgress Record(MembersView view, TimeSpan now)
     {
         // A new leader needs time to find the members' positions.
         if (view.Term != _term)
         {
             _recent.Clear();
-            (_term, _goal) = (view.Term, LogIndex.Zero);
-        }
-
-        while (_recent.Count > 0 && now - _recent.Peek().Time >= MembersView.CatchUpTimeout)
-        {
-            _goal = _recent.Dequeue().Last;
+            (_term, _overdue) = (view.Term, null);
         }
 
         _recent.Enqueue((now, view.Last));
-    }
-
-    /// <summary>Returns whether a node can't acknowledge new writes, according to the last recorded view.</summary>
-    internal bool IsLagging(MembersView view, NodeId node) =>
-        view.Find(node) switch
+        while (now - _recent.Peek().Time >= MembersView.CatchUpTimeout)
         {
-            { Phase: CatchUpPhase.Snapshot } => true,
+            _overdue = _recent.Dequeue();
+        }
 
-            // The leader has only just been elected.
-            { Phase: CatchUpPhase.Unheard, IsReachable: true, Member.IsVoter: true } => false,
-            _ => !view.HasCaughtUp(node, _goal),
-        };
+        LogIndex overdue = _overdue?.Last ?? LogIndex.Zero;
+        return new GroupProgress(view, overdue, now - _overdue?.Time <= RecentAgeMax ? overdue : _recent.Peek().Last);
+    }
 }

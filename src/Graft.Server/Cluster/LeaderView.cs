@@ -1,5 +1,3 @@
-using Graft.Network;
-
 namespace Graft.Server;
 
 /// <summary>Caches the leader's view of the members, with one query shared by all callers. Thread-safe.</summary>
@@ -19,14 +17,18 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
     // A view older than this is discarded as stale.
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(3);
 
+    // After a pause, one view can't distinguish a lagging voter from the normal lag of a busy group.
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SettleInterval = TimeSpan.FromMilliseconds(25);
+
     private readonly Lock _gate = new();
     private readonly LagHistory _history = new();
     private Task _refresh = Task.CompletedTask;
-    private MembersView? _last;
+    private GroupProgress? _last;
     private long _at;
 
     /// <summary>Returns the leader's view, or null if no leader is known or the leader hasn't responded yet.</summary>
-    internal async ValueTask<MembersView?> GetAsync()
+    internal async ValueTask<GroupProgress?> GetAsync()
     {
         if (findGroup() is not { Leader: { } leader } group)
         {
@@ -45,38 +47,39 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
             refresh = _refresh = _refresh.IsCompleted ? RefreshAsync(group) : _refresh;
         }
 
-        // Without any view, other members would appear to be down, and lagging ones to be healthy.
-        MembersView? earlier = Find(leader, AgeMax);
+        // Without any view, other members would appear to be down, and the health would be unknown.
+        GroupProgress? earlier = Find(leader, AgeMax);
         await (earlier is null ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
         return Find(leader, AgeMax) ?? earlier;
     }
 
-    /// <inheritdoc cref="LagHistory.IsLagging"/>
-    internal bool IsLagging(Consensus.NodeId node)
+    private GroupProgress? Find(Consensus.NodeId leader, TimeSpan age)
     {
         lock (_gate)
         {
-            return _last is not null && _history.IsLagging(_last, node);
+            return _last?.View.Leader == leader && TimeProvider.System.GetElapsedTime(_at) <= age ? _last : null;
         }
     }
 
-    private MembersView? Find(Consensus.NodeId leader, TimeSpan age)
-    {
-        lock (_gate)
-        {
-            return _last?.Leader == leader && TimeProvider.System.GetElapsedTime(_at) <= age ? _last : null;
-        }
-    }
-
+    // Only one refresh runs at a time, so the history needs no lock.
     private async Task RefreshAsync(GraftGroup group)
     {
-        if (await ClusterView.QueryLeaderAsync(group, CancellationToken.None) is { } view)
+        TimeProvider time = TimeProvider.System;
+        long began = time.GetTimestamp();
+        while (await ClusterView.QueryLeaderAsync(group, CancellationToken.None) is { } view)
         {
-            lock (_gate)
+            GroupProgress progress = _history.Record(view, time.GetElapsedTime(0));
+            if (!progress.IsInconclusive || time.GetElapsedTime(began) >= SettleTimeout)
             {
-                (_last, _at) = (view, TimeProvider.System.GetTimestamp());
-                _history.Record(view, TimeProvider.System.GetElapsedTime(0, _at));
+                lock (_gate)
+                {
+                    (_last, _at) = (progress, time.GetTimestamp());
+                }
+
+                return;
             }
+
+            await Task.Delay(SettleInterval, CancellationToken.None);
         }
     }
 }

@@ -6,37 +6,65 @@ namespace Graft.Server;
 /// <summary>
 /// Polls the members for their own status reports, periodically and only while callers ask for them. Thread-safe.
 /// </summary>
-/// <remarks>
-/// Works without a leader. Callers never wait: they get the latest reports while a refresh runs in the background.
-/// </remarks>
+/// <remarks>Works without a leader. Concurrent callers share one query.</remarks>
 internal sealed class MemberWatch(ClusterView cluster)
 {
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    // Poll more often without a leader, when this is the only way to learn which members are up.
-    private static readonly TimeSpan LeaderlessInterval = TimeSpan.FromSeconds(1);
+    // Poll more often without a leader, when this is the only way to learn which members are up, and while a member's
+    // report is missing.
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(1);
+
+    // Older reports remain only after a pause in the calls, and say nothing about the present.
+    private static readonly TimeSpan AgeMax = Interval + TimeSpan.FromSeconds(2);
+
+    // The query's timeout covers only the other members. This node's report can block too, for example on its disk.
+    private static readonly TimeSpan OwnReportTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
-    private Task _refresh = Task.CompletedTask;
+    private Task<IReadOnlyList<MemberReport>>? _query;
+    private Task<IReadOnlyList<MemberReport>>? _refresh;
     private IReadOnlyList<MemberReport> _last = [];
     private long? _at;
 
-    /// <summary>Returns the latest reports, or an empty list before the first poll completes.</summary>
-    internal IReadOnlyList<MemberReport> Poll()
+    /// <summary>Queries the members, and waits briefly for their reports.</summary>
+    internal Task<IReadOnlyList<MemberReport>> QueryAsync()
     {
         lock (_gate)
         {
-            TimeSpan interval = cluster.Group.Leader is null ? LeaderlessInterval : Interval;
-            if (_refresh.IsCompleted && (_at is not { } at || TimeProvider.System.GetElapsedTime(at) >= interval))
+            if (_refresh is not { IsCompleted: false })
             {
-                _at = TimeProvider.System.GetTimestamp();
-                _refresh = Task.Run(RefreshAsync, CancellationToken.None);
+                _refresh = RefreshAsync();
             }
 
-            return _last;
+            return _refresh;
         }
     }
+
+    /// <summary>Returns recent reports, and refreshes them in the background. Waits only if there are none.</summary>
+    internal Task<IReadOnlyList<MemberReport>> PollAsync()
+    {
+        lock (_gate)
+        {
+            TimeSpan age = _at is { } at ? TimeProvider.System.GetElapsedTime(at) : TimeSpan.MaxValue;
+            if (age > AgeMax)
+            {
+                return QueryAsync();
+            }
+
+            bool isComplete = cluster.Group.Members.Members.ToArray().All(member => HasReported(member.Id, _last));
+            if (age >= (isComplete && cluster.Group.Leader is not null ? Interval : ShortInterval))
+            {
+                _ = QueryAsync();
+            }
+
+            return Task.FromResult(_last);
+        }
+    }
+
+    /// <summary>Returns whether the reports include a member's health.</summary>
+    internal static bool HasReported(NodeId node, IReadOnlyList<MemberReport> reports) =>
+        reports.Any(report => report.Node == node && report.Vitals is not null);
 
     /// <summary>Returns a member's name, or null if the member hasn't announced one.</summary>
     internal static string? NameOf(NodeId node, IReadOnlyList<MemberReport> reports)
@@ -55,24 +83,30 @@ internal sealed class MemberWatch(ClusterView cluster)
         return null;
     }
 
-    private async Task RefreshAsync()
+    private async Task<IReadOnlyList<MemberReport>> RefreshAsync()
     {
+        // Don't pile up queries behind one that is stuck.
+        if (_query is not { IsCompleted: false })
+        {
+            _query = Task.Run(() => cluster.QueryMembersAsync(CancellationToken.None), CancellationToken.None);
+        }
+
+        IReadOnlyList<MemberReport> reports = [];
         try
         {
-            IReadOnlyList<MemberReport> reports = await cluster.Node.AskMembersAsync(
-                cluster.Group.Id,
-                QueryTimeout,
-                CancellationToken.None
-            );
-            lock (_gate)
-            {
-                _last = reports;
-            }
+            reports = await _query.WaitAsync(OwnReportTimeout, CancellationToken.None);
         }
         catch (Exception exception)
-            when (exception is GraftException or ArgumentException or OperationCanceledException)
+            when (exception is GraftException or ArgumentException or OperationCanceledException or TimeoutException)
         {
-            // The node is stopping.
+            // The node is stopping or stuck.
         }
+
+        lock (_gate)
+        {
+            (_last, _at) = (reports, TimeProvider.System.GetTimestamp());
+        }
+
+        return reports;
     }
 }

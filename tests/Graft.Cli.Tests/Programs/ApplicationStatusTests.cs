@@ -48,7 +48,7 @@ public sealed class ApplicationStatusTests
         Invocation run = GraftProgram.Read(["status", "-c", $"{node.Server.Address}"], new TestTerminal().Terminal);
         MembersView view = await node.Server.Node.Group().Roster.ListAsync(default, Token);
 
-        MemberHealth health = await MemberHealth.QueryAsync(
+        MemberHealth health = await HealthReports.QueryAsync(
             run,
             view with
             {

@@ -96,6 +96,12 @@ test('The health reported by the node overrides the health computed by the page'
   );
 });
 
+test('An unknown health is a warning that promises no fault tolerance', () => {
+  const { level, word, sentence } = verdict({ ...cluster(3, 3), health: 'UNKNOWN', can_lose: 0 });
+  assert.deepEqual([level, word], ['warning', 'Unknown']);
+  assert.match(sentence, /could not verify/);
+});
+
 test('Downsampling keeps the peaks', () => {
   const values = Array.from({ length: 1000 }, (_, i) => (i === 777 ? 50 : 1));
   const fewer = thin(values, 100);

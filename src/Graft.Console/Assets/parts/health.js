@@ -16,6 +16,7 @@ const words = {
   'NO LEADER': ['error', 'No leader'],
   'NO QUORUM': ['error', 'No quorum'],
   HALTED: ['error', 'Halted'],
+  UNKNOWN: ['warning', 'Unknown'],
 };
 
 /** @param {Cluster} cluster @returns {Verdict} */
@@ -40,6 +41,8 @@ function sentenceOf({ quorum: { voters, needed, reachable }, explanation }, word
   switch (word) {
     case 'Halted':
       return explanation;
+    case 'Unknown':
+      return 'No problem was found, but this node could not verify that every voter is up to date.';
     case 'No quorum':
       return `${reachable} of ${voters} voters reachable, but a quorum requires ${needed}. Writes are unavailable.`;
     case 'No leader':

@@ -1,0 +1,78 @@
+using System.Text.Json.Nodes;
+using static Graft.Cli.Tests.ReplicationProgressTests;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests that the very first report after a failure doesn't call the cluster healthy.</summary>
+[Trait("Tier", "All")]
+public sealed class FreshHealthTests : IAsyncDisposable
+{
+    private readonly ReportingCluster _cluster = new();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_follower_that_has_just_stopped_does_not_count_as_healthy()
+    {
+        _cluster.Report = static vitals => vitals;
+        await _cluster.StartAsync(static node => node.ElectionTimeout = TimeSpan.FromSeconds(3));
+        await UntilAsync(() => _cluster.RunAsync("status", "--check"), "0 OK ");
+        await UntilAsync(() => _cluster.GetAsync("cluster"), "\"HEALTHY\",\"can_lose\":1");
+
+        await _cluster.Servers[1].DisposeAsync();
+        string[] results = await Task.WhenAll(
+            _cluster.RunAsync("status", "-o", "table"),
+            _cluster.RunAsync("status", "--check"),
+            _cluster.RunAsync("doctor"),
+            _cluster.RunAsync("leader", "node1", "--dry-run"),
+            _cluster.RunAsync("leader", "--step-down", "--dry-run"),
+            _cluster.PlanTransferAsync("node1"),
+            _cluster.GetAsync("cluster")
+        );
+
+        // On an overloaded machine, the state of the remaining nodes can be unknown too.
+        Assert.Multiple(
+            () => Assert.Matches("DEGRADED|UNKNOWN|NO QUORUM|NO LEADER", results[0]),
+            () => Assert.Matches("^8 (WARNING|CRITICAL) ", results[1]),
+            () => Assert.DoesNotMatch("^0 |tolerates 1 failure", results[2]),
+            () => Assert.DoesNotMatch("^0 ", results[3]),
+            () => Assert.DoesNotMatch("leadership to node1", results[4]),
+            () => Assert.DoesNotMatch("\"why_not\":null", results[5]),
+            () => Assert.DoesNotMatch("HEALTHY|\"can_lose\":1", results[6])
+        );
+    }
+
+    [Fact]
+    public async Task The_API_does_not_repeat_an_outdated_report()
+    {
+        _cluster.Report = static vitals => vitals;
+        await _cluster.StartAsync();
+        await UntilAsync(() => _cluster.GetAsync("cluster"), "\"HEALTHY\"");
+
+        _cluster.Report = static vitals => vitals with { Trouble = "halted", IsHalted = true };
+
+        Assert.NotEqual("HEALTHY", (string?)JsonNode.Parse(await _cluster.GetAsync("cluster"))!["health"]);
+    }
+
+    [Fact]
+    public async Task The_health_is_unknown_without_a_view_of_the_page_group()
+    {
+        await _cluster.StartAsync();
+
+        Assert.DoesNotMatch("HEALTHY", await _cluster.GetAsync("cluster"));
+        Assert.DoesNotMatch("tolerates 1 failure", await _cluster.RunAsync("doctor"));
+        await UntilAsync(() => _cluster.GetAsync("cluster"), "\"UNKNOWN\",\"can_lose\":0", "health-unknown");
+        await UntilAsync(() => _cluster.RunAsync("doctor"), "can't be verified: the replication lag is unknown");
+    }
+
+    [Fact]
+    public async Task The_JSON_of_a_failed_check_says_why_it_failed()
+    {
+        _cluster.Report = static vitals => vitals with { Trouble = "diverged" };
+        await _cluster.StartAsync();
+
+        string result = await _cluster.RunAsync("status", "--check", "--json");
+
+        Assert.Matches("^8 (?s:.*)\"passed\": ?false,\\s*\"summary\": ?\"(WARNING|CRITICAL) ", result);
+    }
+}

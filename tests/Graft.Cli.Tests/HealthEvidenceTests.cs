@@ -1,0 +1,131 @@
+using System.Text.Json.Nodes;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Server;
+using static Graft.Cli.Tests.ReplicationProgressTests;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests that missing or outdated information doesn't count as evidence of health.</summary>
+public sealed class HealthEvidenceTests
+{
+    private static readonly NodeId Third = new(3);
+
+    [Theory]
+    [InlineData(0.1, 100, false, true)] // Busy.
+    [InlineData(0.1, 99, false, false)]
+    [InlineData(6, 100, false, true)]
+    [InlineData(6, 99, true, false)]
+    [InlineData(60, 99, true, false)]
+    [InlineData(60, 100, false, false)] // The voter may have stalled during the pause.
+    [InlineData(60, 200, false, true)]
+    public void Only_a_recent_index_shows_that_a_voter_is_up_to_date(
+        double pause,
+        uint match,
+        bool isLagging,
+        bool isUpToDate
+    )
+    {
+        var history = new LagHistory();
+        Assert.True(history.Record(View(100, 10), TimeSpan.Zero).IsInconclusive);
+
+        GroupProgress progress = history.Record(View(200, match), TimeSpan.FromSeconds(pause));
+
+        Assert.Equal((isLagging, isUpToDate), (progress.IsLagging(Third), progress.IsUpToDate(Third)));
+    }
+
+    [Theory]
+    [InlineData(9, CatchUpPhase.CaughtUp, 3, null, 1)]
+    [InlineData(8, CatchUpPhase.CaughtUp, 3, "n3 hasn't acknowledged the latest entries yet", 0)]
+    [InlineData(0, CatchUpPhase.Unheard, 3, "n3 hasn't acknowledged the latest entries yet", 0)]
+    [InlineData(9, CatchUpPhase.CaughtUp, 2, "n3 didn't send a health report to this node", 0)]
+    public void An_unverified_voter_does_not_add_to_the_tolerance(
+        uint match,
+        CatchUpPhase phase,
+        int reports,
+        string? gap,
+        int spares
+    )
+    {
+        MembersView view = View(7, 7);
+        SeenMember[] members =
+        [
+            .. view.Members.Select(static each => new SeenMember(each.Member, $"{each.Node}", true, 0, null, false)),
+        ];
+        var evidence = new HealthEvidence(
+            new LagHistory().Record(view, TimeSpan.Zero),
+            new LagHistory().Record(View(9, match, phase), TimeSpan.Zero),
+            [
+                .. view
+                    .Members.Take(reports)
+                    .Select(static each => new MemberReport(each.Node, null, new NodeVitals(), null)),
+            ]
+        );
+
+        Assert.Equal((gap, spares), (evidence.FindGap(members), evidence.CountVerifiedSpares(members)));
+    }
+
+    [Theory]
+    [InlineData("responds", false)]
+    [InlineData("unreachable", true)]
+    [InlineData("no leader", true)]
+    public async Task A_member_is_silent_until_the_leader_hears_from_it_again(string outcome, bool isSilent)
+    {
+        MembersView view = View(7, 7);
+        MemberView quiet = view.Members[2] with { SilentFor = TimeSpan.FromDays(1) };
+        var views = new Queue<MembersView?>([
+            view with
+            {
+                Members = [quiet],
+            },
+            outcome switch
+            {
+                "responds" => view,
+                "unreachable" => view with { Members = [quiet with { IsReachable = false }] },
+                _ => null,
+            },
+        ]);
+
+        List<MemberView> silent = await SilentMembers.FindAsync(
+            [quiet],
+            () => Task.FromResult(views.Dequeue()),
+            TimeProvider.System,
+            TimeProvider.System.GetTimestamp(),
+            TimeSpan.MaxValue
+        );
+
+        Assert.Equal(isSilent ? [quiet] : [], silent);
+        Assert.Empty(views);
+    }
+
+    [Fact]
+    public void Every_format_says_that_the_application_is_moving()
+    {
+        MembersView view = View(7, 7) with { Leader = Third };
+        MemberHealth vitals = Application(isUp: true) with { Pages = View(9, 9) };
+
+        JsonNode json = JsonNode.Parse(StatusText.Json(default, view, vitals, StatusCheck.Of(view, vitals)))!;
+
+        Assert.False((bool?)json["check"]!["passed"]);
+        Assert.Matches("^WARNING application-moving", (string?)json["check"]!["summary"]);
+        Assert.Equal((false, true), ((bool)json["application"]!["healthy"]!, (bool)json["application"]!["moving"]!));
+        Assert.Matches("about to move", ProgramText.Lines(view, vitals));
+        Assert.Matches(" moving=true", StatusText.Line(default, view, vitals));
+    }
+
+    [Fact]
+    public void A_missing_report_makes_the_cluster_and_the_application_unknown()
+    {
+        MembersView view = View(7, 7);
+        MemberHealth vitals = Application(isUp: false) with { Unreported = [view.Members[2]] };
+
+        JsonNode json = JsonNode.Parse(StatusText.Json(default, view, vitals))!;
+
+        Assert.Equal(("unknown", 0), ((string?)json["health"], (int)json["canLose"]!));
+        Assert.Equal("unknown", (string?)json["application"]!["state"]);
+        Assert.Matches("may be running on a node that sent no report", ProgramText.Lines(view, vitals));
+    }
+
+    private static MemberHealth Application(bool isUp) =>
+        new([new(new NodeId(1), new NodeVitals { Program = "site", IsProgramUp = isUp })]);
+}
