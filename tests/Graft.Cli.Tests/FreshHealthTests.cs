@@ -71,8 +71,44 @@ public sealed class FreshHealthTests : IAsyncDisposable
         _cluster.Report = static vitals => vitals with { Trouble = "diverged" };
         await _cluster.StartAsync();
 
-        string result = await _cluster.RunAsync("status", "--check", "--json");
+        await UntilAsync(CheckAsync, "WARNING degraded", "3 reporting errors");
 
-        Assert.Matches("^8 (?s:.*)\"passed\": ?false,\\s*\"summary\": ?\"(WARNING|CRITICAL) ", result);
+        async Task<string> CheckAsync()
+        {
+            string result = await _cluster.RunAsync("status", "--check", "--json");
+            Assert.Matches("^8 (?s:.*)\"passed\": ?false,\\s*\"summary\": ?\"(WARNING|CRITICAL) ", result);
+            return result;
+        }
+    }
+
+    [Theory]
+    [InlineData("node0")]
+    [InlineData("node1")]
+    public async Task A_stuck_report_is_not_evidence_and_does_not_hide_the_others(string stuck)
+    {
+        await _cluster.StartAsync();
+        using var released = new ManualResetEventSlim();
+        _cluster.Report = vitals =>
+        {
+            if (vitals.Name == stuck)
+            {
+                released.Wait(CancellationToken.None);
+            }
+
+            return vitals with
+            {
+                Trouble = vitals.Name == "node2" ? "replicas differ" : "",
+            };
+        };
+        try
+        {
+            await UntilAsync(() => _cluster.GetAsync("cluster"), "replicas differ", "health-unknown");
+            Assert.DoesNotMatch("would transfer", await _cluster.RunAsync("leader", stuck, "--dry-run"));
+        }
+        finally
+        {
+            _cluster.Report = static vitals => vitals;
+            released.Set();
+        }
     }
 }

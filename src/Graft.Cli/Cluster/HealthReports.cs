@@ -17,11 +17,13 @@ internal static class HealthReports
     /// <param name="view">The leader's view of the members.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="isThorough">Whether to retry the members to which this client has no connection.</param>
+    /// <param name="limit">How long a slow member may take, if less than the command's timeout.</param>
     internal static async Task<MemberHealth> QueryAsync(
         Invocation run,
         MembersView view,
         CancellationToken cancellation,
-        bool isThorough = false
+        bool isThorough = false,
+        TimeSpan? limit = null
     )
     {
         // Use plain loops and avoid generics over value types: code that isn't precompiled is JIT-compiled on every
@@ -40,7 +42,16 @@ internal static class HealthReports
         List<MemberView> missing = await CollectAsync(run, up, QueryTimeout, rows, cancellation);
         return missing.Count == 0
             ? new MemberHealth(rows)
-            : await RetryAsync(run, view, missing, rows, began, isThorough, cancellation);
+            : await RetryAsync(
+                run,
+                view,
+                missing,
+                rows,
+                began,
+                limit < run.Timeout ? limit.Value : run.Timeout,
+                isThorough,
+                cancellation
+            );
     }
 
     // Only the reports tell whether the cluster has an application or an archive, so a missing report is no evidence of
@@ -51,6 +62,7 @@ internal static class HealthReports
         List<MemberView> missing,
         List<Row> rows,
         long began,
+        TimeSpan timeout,
         bool isThorough,
         CancellationToken cancellation
     )
@@ -69,12 +81,12 @@ internal static class HealthReports
             run.Timeout
         );
 
-        // The other members are slow rather than down.
+        // The other members are slow rather than down. So are the silent ones, if the leader was too slow to tell.
         List<MemberView> retried = missing.FindAll(member =>
-            !silent.Contains(member) && (isThorough || IsAccessible(member))
+            isThorough || (!silent.Contains(member) && IsAccessible(member))
         );
         missing.RemoveAll(retried.Contains);
-        missing.AddRange(await CollectAsync(run, retried, run.Timeout, rows, cancellation));
+        missing.AddRange(await CollectAsync(run, retried, timeout, rows, cancellation));
         var health = new MemberHealth(rows);
         return health with
         {
@@ -88,7 +100,10 @@ internal static class HealthReports
         bool IsAccessible(MemberView member) =>
             member.Address.Length > 0
             && NodeAddress.Parse(member.Address) is var address
-            && (run.Seeds.Addresses.Contains(address) || run.Lines.Find(address) is not null);
+            && (
+                run.Lines.Find(address) is not null
+                || ((isThorough || member.Node == view.Leader) && run.Seeds.Addresses.Contains(address))
+            );
     }
 
     // Returns the members that sent no report. A member that rejects the credentials isn't among them, because that

@@ -112,7 +112,7 @@ internal static class ClusterChecks
         if (vitals is { IsIncomplete: true })
         {
             checks.Add(
-                CheckLevel.Warn,
+                vitals.Silent.Count > 0 ? CheckLevel.Fail : CheckLevel.Warn,
                 $"the fault tolerance can't be verified: {vitals.Gap}",
                 "run this command again; if the warning persists, check the network and the nodes' logs"
             );

@@ -168,7 +168,8 @@ internal static class ConfigurationVerb
             (client, cancel) => client.Roster.ListAsync(default, cancel),
             cancellation
         );
-        NodeVitals? leader = (await HealthReports.QueryAsync(run, view, cancellation)).Find(view.Leader);
+        MembersView leaderOnly = view with { Members = view.Members.RemoveAll(member => member.Node != view.Leader) };
+        NodeVitals? leader = (await HealthReports.QueryAsync(run, leaderOnly, cancellation)).Find(view.Leader);
         await run.Terminal.Out.WriteAsync(
             Render(
                 view,

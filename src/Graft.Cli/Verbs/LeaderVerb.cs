@@ -107,7 +107,13 @@ internal static class LeaderVerb
                 && IsResponsive(view, member, vitals)
                 && vitals.Find(member.Node) is not { IsHalted: true }
             )
-            .MinBy(member => (LeadershipTransfers.IsUnlikelySuccessor(vitals.Pages, member.Node), member.Lag))
+            .MinBy(member =>
+                (
+                    IsUnreported(member, vitals),
+                    LeadershipTransfers.IsUnlikelySuccessor(vitals.Pages, member.Node),
+                    member.Lag
+                )
+            )
         ?? throw new FailureException(
             new Failure(FailureCode.Refused, "no other healthy voter is available to become the leader")
             {
@@ -115,6 +121,9 @@ internal static class LeaderVerb
                 Hints = ["graft status"],
             }
         );
+
+    private static bool IsUnreported(MemberView member, MemberHealth vitals) =>
+        vitals.Unreported.Any(unreported => unreported.Node == member.Node);
 
     private static bool IsResponsive(MembersView view, MemberView member, MemberHealth vitals) =>
         view.IsUp(member) && !vitals.Silent.Any(silent => silent.Node == member.Node);
@@ -133,9 +142,12 @@ internal static class LeaderVerb
             : !member.Member.IsVoter ? $"{name} is not a voter"
             : member.Member.IsWitness ? $"{name} is a witness, which stores no data"
             : !IsResponsive(view, member, vitals) ? $"{name} has not responded recently"
-            : vitals.IsLagUnknown
+            : vitals.IsLagUnknown || !vitals.HasQuorum(view) || IsUnreported(member, vitals)
                 ? throw new FailureException(
-                    new Failure(FailureCode.NoQuorum, $"can't predict the transfer: {ReplicationProgress.LagUnknown}")
+                    new Failure(
+                        FailureCode.NoQuorum,
+                        $"can't predict the transfer: {(vitals.HasQuorum(view) ? vitals.Gap : "no quorum")}"
+                    )
                     {
                         Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
                     }

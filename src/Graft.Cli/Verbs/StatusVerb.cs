@@ -98,7 +98,7 @@ internal static class StatusVerb
         TimeSpan? lagTimeout = null
     )
     {
-        MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck);
+        MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck, lagTimeout);
 
         // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
         if (!vitals.HasQuorum(view))

@@ -31,7 +31,10 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ? report.Known is not null
                 : IsReachable(status, member.Id)
                     || seen is { IsReachable: true }
-                    || (status.Leader is null && known.Any(each => each.Node == member.Id && each.Known is not null));
+                    || (
+                        (status.Leader is null || view is null)
+                        && known.Any(each => each.Node == member.Id && each.Known is not null)
+                    );
             reachable += isReachable && member.Role == MemberRole.Voter ? 1 : 0;
             JsonObject node = OfMember(
                 status,

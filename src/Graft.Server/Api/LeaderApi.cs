@@ -75,6 +75,11 @@ internal sealed class LeaderApi(ClusterView cluster)
 
         async Task<string?> PredictAsync(NodeId node)
         {
+            if (view.CountSpareVoters(voter => MemberWatch.HasReported(voter, reports)) < 0)
+            {
+                return "fewer than a quorum of voters responded to this node";
+            }
+
             if (pages is null && reports.Any(static report => report.Vitals?.IsProgramUp == true))
             {
                 return HealthEvidence.PageLagUnknown;

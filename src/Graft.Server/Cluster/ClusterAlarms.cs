@@ -48,7 +48,11 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             .. OfEffects(reports, members),
             .. ProgramAlarms.Of(
                 [.. reports.Select(static each => each.Vitals).OfType<NodeVitals>()],
-                $"graft doctor{Here}"
+                $"graft doctor{Here}",
+                members.Any(each =>
+                    each is { IsReachable: true, Member.IsVoter: true }
+                    && !MemberWatch.HasReported(each.Member.Id, reports)
+                )
             ),
             .. OfCluster(reports, members.All(static member => member.IsReachable), now),
         ];

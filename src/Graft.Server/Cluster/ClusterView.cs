@@ -13,7 +13,7 @@ internal sealed class ClusterView
 {
     // A status page may take one second: half for the leader, and half for the other members if the leader doesn't
     // respond.
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
+    internal static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
     private string _otherCluster = "";
 

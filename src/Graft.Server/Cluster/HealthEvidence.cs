@@ -8,7 +8,8 @@ namespace Graft.Server;
 /// <param name="Reports">The members' own reports.</param>
 internal sealed record HealthEvidence(GroupProgress? Group, GroupProgress? Pages, IReadOnlyList<MemberReport> Reports)
 {
-    internal const string PageLagUnknown = "the replication lag of the application's data is unknown to this node";
+    internal const string PageLagUnknown =
+        "the replication lag of the application's data is unknown; retry on a node that replicates that data";
 
     private bool LacksPages => Pages is null && Reports.Any(static report => report.Vitals?.Program.Length > 0);
 

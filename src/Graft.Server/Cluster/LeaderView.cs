@@ -66,20 +66,24 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
     {
         TimeProvider time = TimeProvider.System;
         long began = time.GetTimestamp();
+        GroupProgress? progress = null;
         while (await ClusterView.QueryLeaderAsync(group, CancellationToken.None) is { } view)
         {
-            GroupProgress progress = _history.Record(view, time.GetElapsedTime(0));
+            progress = _history.Record(view, time.GetElapsedTime(0));
             if (!progress.IsInconclusive || time.GetElapsedTime(began) >= SettleTimeout)
             {
-                lock (_gate)
-                {
-                    (_last, _at) = (progress, time.GetTimestamp());
-                }
-
-                return;
+                break;
             }
 
             await Task.Delay(SettleInterval, CancellationToken.None);
+        }
+
+        if (progress is not null)
+        {
+            lock (_gate)
+            {
+                (_last, _at) = (progress, time.GetTimestamp());
+            }
         }
     }
 }

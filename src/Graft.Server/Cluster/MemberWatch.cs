@@ -9,11 +9,10 @@ namespace Graft.Server;
 /// <remarks>Works without a leader. Concurrent callers share one query.</remarks>
 internal sealed class MemberWatch(ClusterView cluster)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    // Poll more often without a leader, when this is the only way to learn which members are up, and while a member's
-    // report is missing.
-    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(1);
+    // Poll more often without a leader, when this is the only way to learn which members are up.
+    private static readonly TimeSpan LeaderlessInterval = TimeSpan.FromSeconds(1);
 
     // Older reports remain only after a pause in the calls, and say nothing about the present.
     private static readonly TimeSpan AgeMax = Interval + TimeSpan.FromSeconds(2);
@@ -52,8 +51,7 @@ internal sealed class MemberWatch(ClusterView cluster)
                 return QueryAsync();
             }
 
-            bool isComplete = cluster.Group.Members.Members.ToArray().All(member => HasReported(member.Id, _last));
-            if (age >= (isComplete && cluster.Group.Leader is not null ? Interval : ShortInterval))
+            if (age >= (cluster.Group.Leader is null ? LeaderlessInterval : Interval))
             {
                 _ = QueryAsync();
             }
@@ -94,12 +92,15 @@ internal sealed class MemberWatch(ClusterView cluster)
         IReadOnlyList<MemberReport> reports = [];
         try
         {
-            reports = await _query.WaitAsync(OwnReportTimeout, CancellationToken.None);
+            await ((Task)_query)
+                .WaitAsync(OwnReportTimeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            reports = _query.IsCompleted ? await _query : await cluster.Node.AskPeersAsync(ClusterView.QueryTimeout);
         }
         catch (Exception exception)
-            when (exception is GraftException or ArgumentException or OperationCanceledException or TimeoutException)
+            when (exception is GraftException or ArgumentException or OperationCanceledException)
         {
-            // The node is stopping or stuck.
+            // The node is stopping.
         }
 
         lock (_gate)

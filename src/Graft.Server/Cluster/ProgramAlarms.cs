@@ -9,14 +9,19 @@ internal static class ProgramAlarms
 
     /// <param name="nodes">The members that responded.</param>
     /// <param name="doctor">The command that runs <c>graft doctor</c> against this cluster.</param>
-    internal static IEnumerable<ClusterAlarm> Of(IReadOnlyList<NodeVitals> nodes, string doctor)
+    /// <param name="isIncomplete">Whether a voter that may be running the application sent no report.</param>
+    internal static IEnumerable<ClusterAlarm> Of(
+        IReadOnlyList<NodeVitals> nodes,
+        string doctor,
+        bool isIncomplete = false
+    )
     {
         if (ProgramVerdict.Of(nodes) is not { } verdict)
         {
             yield break;
         }
 
-        if (verdict.State != ProgramState.Up)
+        if (verdict.State != ProgramState.Up && !(isIncomplete && verdict.Active is null))
         {
             yield return new ClusterAlarm(
                 "application",

@@ -336,6 +336,10 @@ public sealed partial class GraftNode : IAsyncDisposable
         CancellationToken cancellation = default
     ) => await _reports.QueryAsync(id, Group(id).Members, patience, cancellation);
 
+    /// <summary>Like <see cref="AskMembersAsync"/> for the default group, but without this node's report.</summary>
+    internal Task<MemberReport[]> AskPeersAsync(TimeSpan timeout) =>
+        _reports.QueryPeersAsync(DefaultGroup, Group().Members, timeout);
+
     /// <summary>
     /// Sends a notification to the applications on the other members (<see cref="NodeSeams.Told"/>). Works without a
     /// leader. The notification is not stored for members that are down.

@@ -108,6 +108,16 @@ internal sealed class MemberReports
         return ContextTasks.WhenAllAsync(queries);
     }
 
+    /// <summary>Queries all members except this node.</summary>
+    internal Task<MemberReport[]> QueryPeersAsync(GroupId group, Membership members, TimeSpan timeout) =>
+        ContextTasks.WhenAllAsync(
+            members
+                .Members.ToArray()
+                .Where(member => member.Id != Self)
+                .Select(member => QueryAsync(group, member.Id, timeout, CancellationToken.None))
+                .ToList()
+        );
+
     /// <summary>Returns this node's name, or null if the node has none.</summary>
     internal required Func<string?> OwnName { get; init; }
 
