@@ -5,8 +5,8 @@ namespace Graft.Programs;
 
 /// <summary>Keeps the page group's membership in sync with the cluster's.</summary>
 /// <remarks>
-/// A node that joins the cluster joins all groups automatically. But removing a node affects only the default group, so
-/// without this class the node would count toward the page group's quorum forever.
+/// A node that joins the cluster joins all groups automatically. But removing, demoting or promoting a node affects
+/// only the default group, so without this class the two groups would have different quorums.
 /// </remarks>
 internal static class PageMembers
 {
@@ -67,8 +67,34 @@ internal static class PageMembers
                 + "database. Wait for replication to finish before you stop or replace another machine.";
     }
 
+    /// <summary>Returns the next step toward the cluster's membership, which is empty if none is needed.</summary>
+    /// <remarks>Promotions come last, because the leader refuses them until the learner has caught up.</remarks>
+    internal static MembershipChange NextChange(Membership main, Membership pages, NodeId? leader)
+    {
+        (MembershipChange leaving, MembershipChange promotions) = (MembershipChange.None, MembershipChange.None);
+        foreach (Member member in pages.Members)
+        {
+            switch (main.Find(member.Id)?.Role, member.Role)
+            {
+                case (null, _):
+                    leaving = leaving.Remove(member.Id);
+                    break;
+
+                // A demoted leader first hands over the application, and its successor makes this change.
+                case (MemberRole.Learner, MemberRole.Voter) when member.Id != leader:
+                    leaving = leaving.Demote(member.Id);
+                    break;
+                case (MemberRole.Voter, MemberRole.Learner):
+                    promotions = promotions.Promote(member.Id);
+                    break;
+            }
+        }
+
+        return leaving.Edits.Length > 0 ? leaving : promotions;
+    }
+
     /// <summary>
-    /// Removes members that have left the cluster from the page group, for as long as this node leads the page group.
+    /// Applies the cluster's membership changes to the page group, for as long as this node leads the page group.
     /// </summary>
     /// <param name="main">The cluster's default group.</param>
     /// <param name="pages">The page group.</param>
@@ -81,12 +107,7 @@ internal static class PageMembers
             {
                 await Task.Delay(Pause, ended);
                 await main.WaitAsync(ReadConsistency.Linearizable, cancellation: ended);
-                MembershipChange change = MembershipChange.None;
-                foreach (Member member in pages.Members.Members)
-                {
-                    change = main.Members.Contains(member.Id) ? change : change.Remove(member.Id);
-                }
-
+                MembershipChange change = NextChange(main.Members, pages.Members, pages.Leader);
                 if (change.Edits.Length > 0)
                 {
                     await pages.Roster.ChangeAsync(new MembersRequest(change), cancellation: ended);
