@@ -126,6 +126,32 @@ public sealed class HealthEvidenceTests
         Assert.Matches("may be running on a node that sent no report", ProgramText.Lines(view, vitals));
     }
 
+    [Fact]
+    public void A_lost_voter_that_only_the_page_group_has_lowers_the_tolerance()
+    {
+        MembersView view = View(7, 7);
+        MemberView lost = view.Members[2] with
+        {
+            Member = new Member(new NodeId(4), MemberRole.Voter),
+            IsReachable = false,
+        };
+        MembersView pages = view with
+        {
+            Members = view.Members.Add(lost),
+            Membership = Membership.Of([.. view.Membership.Members, lost.Member]),
+        };
+
+        var health = ClusterHealth.Of(
+            view,
+            MemberHealth.None with
+            {
+                SpareVoters = ReplicationProgress.CountSpareVoters(pages, view, []),
+            }
+        );
+
+        Assert.Equal(("DEGRADED", 0), (health.Word, health.CanLose));
+    }
+
     private static MemberHealth Application(bool isUp) =>
         new([new(new NodeId(1), new NodeVitals { Program = "site", IsProgramUp = isUp })]);
 }

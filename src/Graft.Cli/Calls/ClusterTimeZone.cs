@@ -112,11 +112,7 @@ internal static class ClusterTimeZone
         CancellationToken cancellation
     )
     {
-        MembersView view = await connection.CallAsync(
-            CallKind.Read,
-            (client, cancel) => client.Roster.ListAsync(default, cancel),
-            cancellation
-        );
+        MembersView view = await connection.ListMembersAsync(cancellation);
         if (view.Find(view.Leader) is not { Address.Length: > 0 } leader)
         {
             return null;

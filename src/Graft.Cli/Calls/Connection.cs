@@ -88,6 +88,23 @@ internal sealed class Connection : IAsyncDisposable
         }
     }
 
+    /// <summary>Queries the leader's view of the members.</summary>
+    /// <remarks>A call to a frozen leader uses up the timeout, so it is repeated if a successor has emerged.</remarks>
+    internal async Task<MembersView> ListMembersAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await ListAsync();
+        }
+        catch (FailureException failed) when (failed.Seen is { HasResponsiveLeader: true })
+        {
+            return await ListAsync();
+        }
+
+        Task<MembersView> ListAsync() =>
+            CallAsync(CallKind.Read, static (client, cancel) => client.Roster.ListAsync(default, cancel), cancellation);
+    }
+
     /// <summary>Returns a member's view of the cluster, or null if none responds quickly.</summary>
     internal async Task<GroupInfo?> TryDescribeAsync(CancellationToken cancellation)
     {

@@ -59,7 +59,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
             health = health with { Word = health.IsHealthy ? "UNKNOWN" : health.Word, GroupsCanLose = 0 };
         }
 
-        return troubled + vitals.Lagging.Count == 0
+        return troubled + vitals.Lagging.Count == 0 && vitals.SpareVoters is null
             ? health
             : health with
             {

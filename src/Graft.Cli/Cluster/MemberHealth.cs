@@ -31,8 +31,8 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
 
     /// <summary>
-    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter. Negative if
-    /// writes have to wait for such a voter.
+    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter or a lost voter
+    /// of their own. Negative if writes have to wait for such a voter.
     /// </summary>
     internal int? SpareVoters { get; init; }
 

@@ -141,9 +141,9 @@ internal static class ReplicationProgress
         return lagging;
     }
 
-    /// <summary>Returns a group's <see cref="MemberHealth.SpareVoters"/>, or null if no voter lags.</summary>
+    /// <summary>Returns a group's <see cref="MemberHealth.SpareVoters"/>, or null if no voter is missing.</summary>
     internal static int? CountSpareVoters(MembersView group, MembersView voters, List<NodeId>? lagging) =>
-        lagging is null or []
+        lagging is null || (lagging.Count == 0 && !group.HasLostVoterOutside(voters.Membership))
             ? null
             : group.CountSpareVoters(node =>
                 voters.Find(node) is { } member && voters.IsUp(member) && !lagging.Contains(node)
@@ -151,7 +151,7 @@ internal static class ReplicationProgress
 
     private static TimeSpan Limit(Invocation run, TimeSpan? limit) => limit < run.Timeout ? limit.Value : run.Timeout;
 
-    /// <summary>Queries a group's leader over the open connections. Returns null if the leader doesn't respond.</summary>
+    /// <summary>Queries a group's leader over the open connections. Returns null if none responds.</summary>
     /// <remarks>A node forwards the call to the group's leader, but only if the node belongs to the group.</remarks>
     internal static async Task<MembersView?> TryListAsync(
         Invocation run,

@@ -40,12 +40,7 @@ internal static class ClusterChecks
         {
             view = await PendingQuorum.WaitAsync(
                 run,
-                () =>
-                    connection.CallAsync(
-                        CallKind.Read,
-                        (client, cancel) => client.Roster.ListAsync(default, cancel),
-                        cancellation
-                    ),
+                () => connection.ListMembersAsync(cancellation),
                 PendingQuorum.IsPending,
                 cancellation
             );
@@ -59,7 +54,7 @@ internal static class ClusterChecks
         try
         {
             MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation);
-            if (vitals.HasQuorum(view))
+            if (vitals.HasQuorum(view) && vitals.Silent.Count == 0)
             {
                 vitals = vitals with { Groups = await OtherGroups.QueryAsync(run, view, cancellation) };
                 vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation);
@@ -185,7 +180,8 @@ internal static class ClusterChecks
         Checks checks,
         IReadOnlyList<(string Node, NodeReport Report)> reports,
         TimeSpan? backupAge,
-        string commandSuffix = ""
+        string commandSuffix = "",
+        bool isIncomplete = false
     )
     {
         foreach (
@@ -292,7 +288,7 @@ internal static class ClusterChecks
         AddDisks(checks, reports);
         AddClocks(checks, reports);
         ArchiveChecks.Add(checks, reports);
-        ProgramChecks.Add(checks, reports);
+        ProgramChecks.Add(checks, reports, isIncomplete);
         foreach (
             (string node, NodeReport report) in reports.Where(static each =>
                 CertificateExpiry.IsShort(each.Report.Vitals)
@@ -420,11 +416,12 @@ internal static class ClusterChecks
     private static void AddTolerance(Checks checks, ClusterHealth health) =>
         checks.Add(
             health.CanLose > 0 ? CheckLevel.Ok
-                : health.SpareVoters < 0 ? CheckLevel.Fail
+                : health.SpareVoters < 0 || !health.HasQuorum ? CheckLevel.Fail
                 : CheckLevel.Warn,
             $"{health.Up} of {Words.Count(health.Voters, "voter")} up; "
                 + $"the cluster tolerates {Words.Count(health.CanLose, "failure")}",
             health.CanLose > 0 ? ""
+                : !health.HasQuorum ? "writes fail until a quorum of voters is up"
                 : health.SpareVoters < 0 ? "writes wait until a lagging voter has caught up"
                 : health.Voters < 3
                     ? "one more failure stops all writes. A cluster with three voters tolerates one failure"
@@ -511,7 +508,7 @@ internal static class ClusterChecks
             }
         }
 
-        AddNodes(checks, reports, backupAge, run.Seeds.CommandSuffix);
+        AddNodes(checks, reports, backupAge, run.Seeds.CommandSuffix, isIncomplete: reports.Count < up.Length);
         string[] versions = [.. reports.Select(static each => each.Item2.Vitals.Version)];
         UpgradeCheck.Add(checks, view, versions, GraftVersion.Text);
 

@@ -8,7 +8,11 @@ namespace Graft.Cli;
 /// </summary>
 internal static class ProgramChecks
 {
-    internal static void Add(Checks checks, IReadOnlyList<(string Node, NodeReport Report)> reports)
+    internal static void Add(
+        Checks checks,
+        IReadOnlyList<(string Node, NodeReport Report)> reports,
+        bool isIncomplete = false
+    )
     {
         (string Node, NodeVitals Vitals)[] with =
         [
@@ -31,7 +35,8 @@ internal static class ProgramChecks
                 ProgramState.Starting or ProgramState.Maintenance => CheckLevel.Warn,
                 _ => CheckLevel.Fail,
             },
-            $"{program} {verdict.Describe(active)}",
+            $"{program} {verdict.Describe(active)}"
+                + (isIncomplete && verdict.Active is null ? " that sent a report" : ""),
             verdict.State == ProgramState.Failing
                 ? "the application's output is in that node's log. To repair the data, use graft exec or graft restore"
                 : "",

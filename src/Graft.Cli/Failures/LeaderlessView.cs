@@ -19,6 +19,9 @@ internal sealed record LeaderlessView(GroupInfo Seen, ImmutableArray<LeaderlessV
     internal bool HearsLeader =>
         Seen.Leader is not null || Members.Any(static row => row.Answer is { Leader: not null });
 
+    /// <summary>Whether a responding member is the leader.</summary>
+    internal bool HasResponsiveLeader => Members.Any(static row => row.Answer?.Leader == row.Member.Id);
+
     /// <param name="Member">The member.</param>
     /// <param name="Name">The member's name, or empty for an unnamed member.</param>
     /// <param name="Address">The member's address, or empty if unknown.</param>

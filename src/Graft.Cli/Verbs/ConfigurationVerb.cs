@@ -163,11 +163,7 @@ internal static class ConfigurationVerb
 
     private static async Task<int> ShowAsync(Invocation run, Connection connection, CancellationToken cancellation)
     {
-        MembersView view = await connection.CallAsync(
-            CallKind.Read,
-            (client, cancel) => client.Roster.ListAsync(default, cancel),
-            cancellation
-        );
+        MembersView view = await connection.ListMembersAsync(cancellation);
         MembersView leaderOnly = view with { Members = view.Members.RemoveAll(member => member.Node != view.Leader) };
         NodeVitals? leader = (await HealthReports.QueryAsync(run, leaderOnly, cancellation)).Find(view.Leader);
         await run.Terminal.Out.WriteAsync(

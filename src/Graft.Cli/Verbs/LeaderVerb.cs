@@ -32,11 +32,7 @@ internal static class LeaderVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
-                cancellation
-            );
+            MembersView view = await connection.ListMembersAsync(cancellation);
             string? name = run.Typed.GetValue(target);
             bool isStepDown = run.Typed.GetValue(stepDown);
             if (name is not null && isStepDown)
@@ -69,11 +65,7 @@ internal static class LeaderVerb
                     },
                     cancellation
                 );
-                view = await connection.CallAsync(
-                    CallKind.Read,
-                    (client, cancel) => client.Roster.ListAsync(default, cancel),
-                    cancellation
-                );
+                view = await connection.ListMembersAsync(cancellation);
             }
 
             MemberView? leader = view.Find(view.Leader);
@@ -155,8 +147,15 @@ internal static class LeaderVerb
             : await PredictAsync() is { } obstacle ? $"{name} {obstacle}"
             : null;
 
-        Task<string?> PredictAsync() =>
-            LeadershipTransfers.PredictObstacleAsync(
+        async Task<string?> PredictAsync() =>
+            await LeadershipTransfers.PredictLagAsync(
+                member.Node,
+                view,
+                async () => (await MembersQuery.QueryAsync(run, cancellation))?.View,
+                run.Terminal.Time,
+                run.Timeout
+            )
+            ?? await LeadershipTransfers.PredictObstacleAsync(
                 member.Node,
                 vitals.Pages,
                 async () => (await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation)).Pages,

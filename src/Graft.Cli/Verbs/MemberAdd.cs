@@ -35,11 +35,7 @@ internal static class MemberAdd
         {
             (string name, string text) = NodeAddress.Divide(run.Typed.GetValue(target)!);
             NodeAddress address = SeedList.ReadOne(text, "add");
-            MembersView view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
-                cancellation
-            );
+            MembersView view = await connection.ListMembersAsync(cancellation);
             NodeId node = await IdentifyAsync(run, connection, name, address, cancellation);
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
             groups = await SelectGroupsAsync(run, groups, node, address, cancellation);

@@ -55,11 +55,7 @@ internal static class MemberChange
 
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
-                cancellation
-            );
+            MembersView view = await connection.ListMembersAsync(cancellation);
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
             MemberView member = GroupChange.FindMember(view, groups, run.Typed.GetValue(target)!);
             (string summary, MembersRequest request) = change(

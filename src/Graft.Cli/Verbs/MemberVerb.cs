@@ -77,11 +77,7 @@ internal static class MemberVerb
             },
             async (run, connection, cancellation) =>
             {
-                MembersView view = await connection.CallAsync(
-                    CallKind.Read,
-                    (client, cancel) => client.Roster.ListAsync(default, cancel),
-                    cancellation
-                );
+                MembersView view = await connection.ListMembersAsync(cancellation);
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson
                         ? JsonText.OfKind("MemberList", json => MembersText.WriteJson(json, view))

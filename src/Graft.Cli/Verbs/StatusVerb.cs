@@ -63,7 +63,7 @@ internal static class StatusVerb
                 result is null || run.IsJson ? Render(run, cluster, view, vitals, seen, result) : $"{result.Summary}\n"
             );
             return result is { HasPassed: false } ? (int)FailureCode.Findings
-                : view is null ? (int)FailureCode.NoQuorum
+                : view is null || !ClusterHealth.Of(view).HasQuorum ? (int)FailureCode.NoQuorum
                 : 0;
         });
     }
@@ -101,7 +101,8 @@ internal static class StatusVerb
         MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck, lagTimeout);
 
         // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
-        if (!vitals.HasQuorum(view))
+        // With a silent member, the view is outdated, and the caller starts over.
+        if (!vitals.HasQuorum(view) || vitals.Silent.Count > 0)
         {
             return vitals;
         }
@@ -215,11 +216,7 @@ internal static class StatusVerb
 
         try
         {
-            MembersView view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
-                cancellation
-            );
+            MembersView view = await connection.ListMembersAsync(cancellation);
             return (connection.Client.Cluster, view, null);
         }
         catch (FailureException leaderless) when (leaderless is { Failure.Code: FailureCode.NoQuorum, Seen: not null })

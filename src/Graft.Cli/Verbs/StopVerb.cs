@@ -33,11 +33,7 @@ internal static class StopVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
-            MembersView view = await connection.CallAsync(
-                CallKind.Read,
-                (client, cancel) => client.Roster.ListAsync(default, cancel),
-                cancellation
-            );
+            MembersView view = await connection.ListMembersAsync(cancellation);
             MemberView member = NodeNames.FindMember(view, run.Typed.GetValue(target) ?? run.Seeds.First.ToString());
             if (view.Membership.Quorum.Incoming.Voters == 1 && member.Member.IsVoter)
             {

@@ -172,6 +172,10 @@ public sealed record MembersView(
     internal int CountSpareVoters(Func<NodeId, bool> isReady) =>
         Members.Count(member => member.Member.IsVoter && isReady(member.Node)) - Membership.Quorum.Incoming.Size;
 
+    /// <summary>Returns whether an unreachable voter of this group has no vote in another group.</summary>
+    internal bool HasLostVoterOutside(Membership other) =>
+        Members.Any(member => member is { Member.IsVoter: true, IsReachable: false } && !other.IsVoter(member.Node));
+
     /// <summary>Raises each member's lag to its lag in another group, if that is known and higher.</summary>
     internal MembersView WithLagOf(MembersView? other) =>
         other is null

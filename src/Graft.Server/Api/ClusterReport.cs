@@ -35,6 +35,12 @@ internal sealed class ClusterReport(ClusterView cluster)
                         (status.Leader is null || view is null)
                         && known.Any(each => each.Node == member.Id && each.Known is not null)
                     );
+
+            // A frozen node's connections stay open.
+            isReachable &=
+                member.Id == status.Node
+                || view?.Find(member.Id) is not { IsReachable: false }
+                || MemberWatch.HasReported(member.Id, known);
             reachable += isReachable && member.Role == MemberRole.Voter ? 1 : 0;
             JsonObject node = OfMember(
                 status,
@@ -84,6 +90,7 @@ internal sealed class ClusterReport(ClusterView cluster)
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
         int lagging = all.Count(static member => member.IsLagging);
+        lagging += view is not null && pages?.HasLostVoterOutside(status.Membership) == true ? 1 : 0;
         int spare = lagging > 0 ? evidence.CountPossibleSpares(all) : reachable - quorum.Size;
         string? gap = status.Leader is null ? null : evidence.FindGap(all);
         int canLose = status.Leader is null ? 0 : Math.Min(spare, evidence.CountVerifiedSpares(all));
@@ -146,7 +153,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         int reachable,
         int lagging
     ) =>
-        status.Leader is null
+        status.Leader is null || (status.Role == Role.Leader && reachable < quorum.Size)
             ? reachable < quorum.Size
                 ? "NO QUORUM"
                 : "NO LEADER"

@@ -92,6 +92,13 @@ internal sealed class LeaderApi(ClusterView cluster)
                 TimeProvider.System,
                 exchange.Timeout
             );
+            obstacle ??= await LeadershipTransfers.PredictLagAsync(
+                node,
+                view,
+                () => cluster.QueryLeaderAsync(exchange.Aborted),
+                TimeProvider.System,
+                exchange.Timeout
+            );
             return obstacle is null ? null : $"{node} {obstacle}";
         }
     }

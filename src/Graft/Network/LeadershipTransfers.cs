@@ -59,6 +59,15 @@ internal sealed class LeadershipTransfers(NodeRuntime runtime, GroupId? dependen
         return null;
     }
 
+    /// <summary>Like <see cref="PredictObstacleAsync"/>, for a voter's lag in the default group.</summary>
+    internal static async Task<string?> PredictLagAsync(
+        NodeId node,
+        MembersView view,
+        Func<Task<MembersView?>> refresh,
+        TimeProvider time,
+        TimeSpan timeout
+    ) => await PredictObstacleAsync(node, view, refresh, time, timeout) is null ? null : "has not caught up";
+
     private static string? FindObstacle(Membership dependent, NodeId node, bool hasCaughtUp) =>
         dependent.Find(node) is not { Role: MemberRole.Voter }
             ? "is not a voter in the group that replicates the application's data"
