@@ -81,7 +81,7 @@ internal static class HealthReports
             run.Timeout
         );
 
-        // The other members are slow rather than down. So are the silent ones, if the leader was too slow to tell.
+        // Retry the slow members. A check also retries the silent ones, in case the query to the leader timed out.
         List<MemberView> retried = missing.FindAll(member =>
             isThorough || (!silent.Contains(member) && IsAccessible(member))
         );

@@ -39,7 +39,7 @@ internal sealed class ClusterReport(ClusterView cluster)
             // A frozen node's connections stay open.
             isReachable &=
                 member.Id == status.Node
-                || view?.Find(member.Id) is not { IsReachable: false }
+                || (view?.Find(member.Id)?.IsReachable != false && pages?.Find(member.Id)?.IsReachable != false)
                 || MemberWatch.HasReported(member.Id, known);
             reachable += isReachable && member.Role == MemberRole.Voter ? 1 : 0;
             JsonObject node = OfMember(
