@@ -85,7 +85,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         int voters = members.Count(static member => member.Member.IsVoter);
         int up = members.Count(static member => member.Member.IsVoter && member.IsReachable);
         int needed = status.Membership.Quorum.Incoming.Size;
-        if (status.Leader is null)
+        if (status.Leader is null || (status.Role == Consensus.Role.Leader && up < needed))
         {
             yield return up < needed
                 ? new ClusterAlarm(
