@@ -24,6 +24,7 @@ internal sealed record ChaosOptions
           --replication MODE with --layer start: what the cluster replicates (default: as in graft start). With
                              --released, effects ends the upgrade with the switch, under load and faults
           --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
+          -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --gigabytes N      compare a database of this size with one a tenth as large. Fails if a measurement grows
                              faster than the data. Each of four nodes needs six times this size in disk space
           --rows N           with --gigabytes: number of rows in the table (default: a million per gigabyte).
