@@ -94,7 +94,8 @@ internal static class ComparisonAnswers
         double least = limit.Microseconds(result.LimitsOf(Size));
         string method =
             $"Three nodes, {Size} bytes, medians of {plan.Rounds} interleaved rounds of {plan.Loads[0].Seconds} s. "
-            + $"The limit for one client: {limit.Text} take {Figure.Milliseconds(least / 1000)} ms in the same rounds.";
+            + $"In the same run, {limit.Text} took {Figure.Milliseconds(least / 1000)} ms, "
+            + "which is the lower bound on one client's latency.";
         return new Answer(
             string.Join(' ', [method, .. notes, .. Failures(plan, result)]),
             ["clients", "system", "per second", "speedup", "p50, p99 ms", "CPU µs per request"],
