@@ -9,6 +9,9 @@ namespace Graft.Cli;
 /// <param name="root">The trial's directory.</param>
 internal sealed class TrialNode(string name, NodeAddress address, string root)
 {
+    // A symbolic link next to the data directory, which marks a trial node and leads to its working directory.
+    private const string CopyLink = "../.graft-trial-copy";
+
     private Process? _process;
 
     internal string Name => name;
@@ -30,11 +33,23 @@ internal sealed class TrialNode(string name, NodeAddress address, string root)
     /// <summary>The exit code, if the process has exited without <see cref="KillAsync"/>.</summary>
     internal int? ExitCode => _process is { HasExited: true } process ? process.ExitCode : null;
 
+    /// <summary>Returns the working directory of the trial node with this data directory, or else null.</summary>
+    internal static string? FindCopy(string dataDirectory) =>
+        new FileInfo(Path.Join(dataDirectory, CopyLink)).LinkTarget;
+
     /// <param name="arguments">The arguments of <c>graft</c>.</param>
     /// <param name="relocate">Redirects the paths in an environment variable to this node's copy.</param>
     /// <param name="print">Receives each line of the node's and the application's output.</param>
     internal void Start(IEnumerable<string> arguments, Func<string, string> relocate, Action<string> print)
     {
+        if (FindCopy(DataDirectory) is null)
+        {
+            File.CreateSymbolicLink(
+                Path.GetFullPath(CopyLink, DataDirectory),
+                Supervisor.PhysicalPath.Resolve(WorkingDirectory)
+            );
+        }
+
         ProcessStartInfo start = DemoNode.OwnProcess(arguments);
         start.WorkingDirectory = WorkingDirectory;
         foreach ((string variable, string? value) in start.Environment.ToArray())

@@ -64,7 +64,19 @@ internal static class ExecVerb
             );
         }
 
-        ExecReply reply = Execute(Find(run.Text(Data, SettingCatalog.Data)), mayRepair: !run.IsQuiet);
+        string data = Find(run.Text(Data, SettingCatalog.Data));
+        if (TrialNode.FindCopy(data) is { } copy && TrialCopy.Inside(copy, Environment.CurrentDirectory) is null)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "in a trial, run graft exec in the node's own copy")
+                {
+                    Facts = ["here, the command could change your original files", $"change to the directory {copy}"],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
+        }
+
+        ExecReply reply = Execute(data, mayRepair: !run.IsQuiet);
         switch (reply.Kind)
         {
             case ExecOutcome.Ended:
