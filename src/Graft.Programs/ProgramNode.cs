@@ -103,6 +103,10 @@ internal sealed class ProgramNode : IAsyncDisposable
         _stop.Dispose();
     }
 
+    /// <inheritdoc cref="PageMembers.UntilReleasedAsync"/>
+    internal Task<bool> UntilReleasedAsync(CancellationToken stop) =>
+        PageMembers.UntilReleasedAsync(Server.Node, _logger, stop);
+
     /// <summary>Stops accepting requests and stops the local application, if any. The node keeps running.</summary>
     /// <returns>The application's last exit code on this machine, or zero if there is none.</returns>
     internal async Task<int> EndProgramAsync()

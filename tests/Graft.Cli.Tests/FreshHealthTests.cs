@@ -1,4 +1,10 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Graft.Network;
+using Graft.Programs;
+using Graft.Server;
+using Graft.Testing;
 using static Graft.Cli.Tests.ReplicationProgressTests;
 
 namespace Graft.Cli.Tests;
@@ -40,6 +46,69 @@ public sealed class FreshHealthTests : IAsyncDisposable
             () => Assert.DoesNotMatch("\"why_not\":null", results[5]),
             () => Assert.DoesNotMatch("HEALTHY|\"can_lose\":1", results[6])
         );
+
+        // Without a stable leader, the dry runs above fail for another reason.
+        await _cluster.UntilAsync(
+            () => _cluster.RunAsync("leader", "--step-down", "--dry-run"),
+            "0 would transfer leadership to node2"
+        );
+        await _cluster.UntilAsync(() => _cluster.PlanTransferAsync("node1"), "\"why_not\":\"node1 ");
+    }
+
+    [Fact]
+    public async Task The_API_warns_while_the_application_has_not_followed_the_leader()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await _cluster.StartAsync();
+        GraftGroup pages = await _cluster
+            .Servers[0]
+            .Node.CreateGroupAsync(ProgramNode.Pages, HangLimit.Duration, token);
+
+        await _cluster.UntilAsync(
+            async () =>
+            {
+                await Record.ExceptionAsync(() =>
+                    pages.TransferLeadershipAsync(_cluster.Servers[1].Node.Id, cancellation: token)
+                );
+                return await _cluster.GetAsync("cluster");
+            },
+            "site is about to move to the leader"
+        );
+    }
+
+    [Fact]
+    public async Task A_client_behind_a_port_forward_gets_the_report_from_its_seed()
+    {
+        // A port that is bound, but doesn't listen, refuses connections.
+        using var blocked = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        blocked.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        using var directory = new ScratchDirectory();
+        string seed = "";
+        var options = new ServerOptions
+        {
+            DataDirectory = directory.PathOf("node"),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Advertised = NodeAddress.Parse($"{blocked.LocalEndPoint}"),
+            Found = true,
+            ConfigureNode = node => seed = $"{node.Listen}",
+        };
+        string trouble = "";
+        var parts = new ServerParts { Vitals = vitals => vitals with { Trouble = trouble } };
+        await using GraftServer server = await GraftServer.StartAsync(
+            options,
+            parts,
+            TestContext.Current.CancellationToken
+        );
+
+        await UntilAsync(CheckAsync, "0 OK ");
+        trouble = "diverged";
+        await UntilAsync(CheckAsync, "8 WARNING degraded", "1 reporting errors");
+
+        async Task<string> CheckAsync()
+        {
+            var terminal = new TestTerminal();
+            return $"{await terminal.RunAsync("status", "--check", "-c", seed)} {terminal.Out}";
+        }
     }
 
     [Fact]

@@ -150,6 +150,10 @@ public sealed class HealthEvidenceTests
         );
 
         Assert.Equal(("DEGRADED", 0), (health.Word, health.CanLose));
+        Assert.Matches(
+            "was removed or demoted, but still votes",
+            StatusCheck.Of(view, MemberHealth.None with { Pages = pages }).Summary
+        );
     }
 
     private static MemberHealth Application(bool isUp) =>

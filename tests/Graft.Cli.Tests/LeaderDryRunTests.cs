@@ -36,14 +36,14 @@ public sealed class LeaderDryRunTests : IAsyncDisposable
             await pages.Roster.ChangeAsync(demotion, HangLimit.Duration, Token);
         }
 
-        await UntilAsync(
+        await _cluster.UntilAsync(
             () => RunAsync("node2"),
             $"{(int)FailureCode.Refused} the transfer would be rejected: {reason}"
         );
-        await UntilAsync(() => RunAsync("--step-down"), "0 would transfer leadership to node1");
-        await UntilAsync(PostAsync, reason);
+        await _cluster.UntilAsync(() => RunAsync("--step-down"), "0 would transfer leadership to node1");
+        await _cluster.UntilAsync(PostAsync, reason);
         _cluster.Report = static vitals => vitals with { IsHalted = vitals.Name == "node2" };
-        await UntilAsync(PostAsync, "the state machine of node2 has halted");
+        await _cluster.UntilAsync(PostAsync, "the state machine of node2 has halted");
 
         Task<string> PostAsync() => _cluster.PlanTransferAsync("node2");
     }
@@ -53,27 +53,9 @@ public sealed class LeaderDryRunTests : IAsyncDisposable
     {
         await _cluster.StartAsync();
 
-        await UntilAsync(() => RunAsync("node1"), "can't predict the transfer");
-        await UntilAsync(() => _cluster.PlanTransferAsync("node1"), "is unknown");
+        await _cluster.UntilAsync(() => RunAsync("node1"), "can't predict the transfer");
+        await _cluster.UntilAsync(() => _cluster.PlanTransferAsync("node1"), "is unknown");
     }
 
     private Task<string> RunAsync(string target) => _cluster.RunAsync("leader", target, "--dry-run");
-
-    // On an overloaded machine, an election can move the leadership away from the first node.
-    private Task UntilAsync(Func<Task<string>> query, string expected) =>
-        ReplicationProgressTests.UntilAsync(
-            async () =>
-            {
-                GraftNode first = _cluster.Servers[0].Node;
-                if (first.Group().Leader != first.Id)
-                {
-                    await Record.ExceptionAsync(() =>
-                        first.Group().TransferLeadershipAsync(first.Id, cancellation: Token)
-                    );
-                }
-
-                return await query();
-            },
-            expected
-        );
 }

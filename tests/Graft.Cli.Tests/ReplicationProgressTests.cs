@@ -282,8 +282,9 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         MembersView view = View(7, 7);
         var vitals = new MemberHealth([new(new NodeId(3), new NodeVitals())]);
 
-        Assert.Equal("n3 has not caught up", vitals.DescribeLagging(view.Members[2]));
-        Assert.Matches("start it with graft run", (vitals with { Pages = view }).DescribeLagging(view.Members[2]));
+        vitals = vitals with { Lagging = [view.Members[2]] };
+        Assert.Equal("n3 has not caught up", vitals.DescribeLagging(view).Single());
+        Assert.Matches("start it with graft run", (vitals with { Pages = view }).DescribeLagging(view).Single());
     }
 
     // As behind a port forward, no member can be reached at its own address.

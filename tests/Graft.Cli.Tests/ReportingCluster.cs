@@ -86,5 +86,23 @@ internal sealed class ReportingCluster : IAsyncDisposable
         return await response.Content.ReadAsStringAsync(Token);
     }
 
+    /// <summary>Repeats a query until its result contains a text. Undoes elections that an overload causes.</summary>
+    internal Task UntilAsync(Func<Task<string>> query, string expected) =>
+        ReplicationProgressTests.UntilAsync(
+            async () =>
+            {
+                GraftNode first = Servers[0].Node;
+                if (first.Group().Leader != first.Id)
+                {
+                    await Record.ExceptionAsync(() =>
+                        first.Group().TransferLeadershipAsync(first.Id, cancellation: Token)
+                    );
+                }
+
+                return await query();
+            },
+            expected
+        );
+
     private Uri UriOf(string route) => new($"http://{Servers[0].Address}/api/v1/{route}");
 }

@@ -4,7 +4,7 @@ using Graft.Tests.Machines;
 
 namespace Graft.Tests;
 
-/// <summary>Tests that leadership doesn't move to a voter that lags only in the dependent group.</summary>
+/// <summary>Tests that leadership transfers and membership changes take the dependent group into account.</summary>
 public sealed class DependentGroupTests
 {
     private static readonly GroupId Second = new(2);
@@ -209,6 +209,135 @@ public sealed class DependentGroupTests
 
             Assert.Equal(world.Nodes[current].Id, world.Leader.Id);
         });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_live_replica_keeps_its_vote_while_another_voter_lacks_the_data(bool isRemoval) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            (GraftGroup group, NodeId b, NodeId c) = (
+                world.Nodes["a"].Group(),
+                world.Nodes["b"].Id,
+                world.Nodes["c"].Id
+            );
+            await ChangeAsync(world, MembershipChange.None.Demote(c));
+
+            MembershipRefusedException refused = await Assert.ThrowsAsync<MembershipRefusedException>(() =>
+                group.Roster.ChangeAsync(Drop(b), cancellation: Token)
+            );
+
+            Assert.Equal(MembershipRefusal.NotCaughtUp, refused.Refusal);
+            Assert.Contains("Wait until c has caught up", refused.Message, StringComparison.Ordinal);
+            Assert.True(await IsRefusedAsync(Drop(b)));
+            Assert.False(await IsRefusedAsync(Drop(b) with { Force = true }));
+            Assert.False(await IsRefusedAsync(Drop(c)));
+
+            Task<bool> waiting = IsRefusedAsync(Drop(b));
+            await ChangeAsync(world, MembershipChange.None.Promote(c));
+            Assert.False(await waiting);
+
+            await ChangeAsync(world, MembershipChange.None.Demote(c));
+            await world.StopAsync("b");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+            Assert.False(await IsRefusedAsync(Drop(b)));
+
+            MembersRequest Drop(NodeId node) =>
+                new(isRemoval ? MembershipChange.None.Remove(node) : MembershipChange.None.Demote(node));
+
+            async Task<bool> IsRefusedAsync(MembersRequest request) =>
+                (await group.Roster.PlanAsync(request, cancellation: Token)).IsRefused;
+        });
+
+    [Fact]
+    public void A_removal_is_confirmed_once_the_dependent_group_has_followed() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            MembershipChange removal = MembershipChange.None.Remove(world.Nodes["b"].Id);
+
+            Task removing = world
+                .Nodes["a"]
+                .Group()
+                .Roster.ChangeAsync(new MembersRequest(removal), cancellation: Token);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            Assert.False(removing.IsCompleted);
+            await ChangeAsync(world, removal);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(0.1));
+
+            Assert.True(removing.IsCompletedSuccessfully);
+        });
+
+    [Fact]
+    public void A_removal_from_the_dependent_group_does_not_hide_the_request_to_stop() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            MembershipChange removal = MembershipChange.None.Remove(world.Nodes["b"].Id);
+
+            await ChangeAsync(world, removal);
+            await world.Nodes["a"].Group().Roster.ChangeNowAsync(new MembersRequest(removal) { StopRemoved = true });
+
+            Assert.True((await world.Nodes["b"].Removed).ShallStop);
+        });
+
+    [Fact]
+    public void A_removal_is_not_confirmed_while_the_dependent_group_needs_the_vote() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            await RemoveAsync(world, "b");
+
+            UnknownOutcomeException pending = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                RemoveAsync(world, "c")
+            );
+
+            Assert.Contains("still needs the vote of c", pending.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void A_halted_replica_does_not_count_as_a_copy() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "", halted: "c");
+
+            await Assert.ThrowsAsync<MembershipRefusedException>(() => RemoveAsync(world, "b"));
+            await RemoveAsync(world, "c");
+        });
+
+    [Fact]
+    public void A_node_that_is_added_back_rejoins_the_dependent_group() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            (GraftNode a, GraftNode b) = (world.Nodes["a"], world.Nodes["b"]);
+            MembersView view = await a.Group().Roster.ListAsync(cancellation: Token);
+            await RemoveAsync(world, "b");
+            await ChangeAsync(world, MembershipChange.None.Remove(b.Id));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+            Assert.False(a.Group(Second).Members.Contains(b.Id));
+
+            await a.Group()
+                .Roster.ChangeNowAsync(
+                    new MembersRequest(MembershipChange.None.Add(b.Id))
+                    {
+                        Addresses = [(b.Id, NodeAddress.Parse(view.Find(b.Id)!.Address))],
+                    }
+                );
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            Assert.True(a.Group(Second).Members.IsVoter(b.Id));
+        });
+
+    private static async Task RemoveAsync(MemoryCluster world, string node) =>
+        await world
+            .Nodes["a"]
+            .Group()
+            .Roster.ChangeAsync(
+                new MembersRequest(MembershipChange.None.Remove(world.Nodes[node].Id)),
+                cancellation: Token
+            );
 
     private static Task<TransferResult> TransferAsync(MemoryCluster world, string target) =>
         world.Nodes["a"].Group().TransferLeadershipAsync(world.Nodes[target].Id, cancellation: Token);

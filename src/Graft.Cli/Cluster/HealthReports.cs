@@ -42,20 +42,11 @@ internal static class HealthReports
         List<MemberView> missing = await CollectAsync(run, up, QueryTimeout, rows, cancellation);
         return missing.Count == 0
             ? new MemberHealth(rows)
-            : await RetryAsync(
-                run,
-                view,
-                missing,
-                rows,
-                began,
-                limit < run.Timeout ? limit.Value : run.Timeout,
-                isThorough,
-                cancellation
-            );
+            : await RetryAsync(run, view, missing, rows, began, run.TimeoutAtMost(limit), isThorough, cancellation);
     }
 
-    // Only the reports tell whether the cluster has an application or an archive, so a missing report is no evidence of
-    // health. But a client behind a firewall or a port forward may be unable to reach a healthy member at all.
+    // Application and archive failures appear only in the reports, so a missing report could hide a problem. However, a
+    // client behind a firewall or a port forward may be unable to reach a healthy member at all.
     private static async Task<MemberHealth> RetryAsync(
         Invocation run,
         MembersView view,

@@ -31,7 +31,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
 
     /// <summary>
-    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter or a lost voter
+    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter or a voter
     /// of their own. Negative if writes have to wait for such a voter.
     /// </summary>
     internal int? SpareVoters { get; init; }
@@ -113,14 +113,23 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
         && health.Up - Silent.Count(static member => member.Member.IsVoter) >= health.Needed;
 
     /// <summary>Returns whether the application is about to follow the default group's new leader.</summary>
-    internal bool IsProgramMoving(MembersView view) =>
-        Pages is { } pages && pages.Leader != view.Leader && pages.Find(view.Leader) is { Member.IsVoter: true };
+    internal bool IsProgramMoving(MembersView view) => Pages?.IsVotingFollower(view.Leader) == true;
 
-    /// <summary>Describes one of the <see cref="Lagging"/> voters.</summary>
-    internal string DescribeLagging(MemberView member) =>
-        Pages is not null && Find(member.Node) is { Program.Length: 0 }
-            ? $"{NodeNames.Name(member)} doesn't replicate the application's data (start it with graft run)"
-            : $"{NodeNames.Name(member)} has not caught up";
+    /// <summary>Describes the <see cref="Lagging"/> voters, and a voter that only the page group has.</summary>
+    internal IEnumerable<string> DescribeLagging(MembersView view)
+    {
+        foreach (MemberView member in Lagging)
+        {
+            yield return Pages is not null && Find(member.Node) is { Program.Length: 0 }
+                ? $"{NodeNames.Name(member)} doesn't replicate the application's data (start it with graft run)"
+                : $"{NodeNames.Name(member)} has not caught up";
+        }
+
+        if (Pages?.DescribeVoterOutside(view.Membership) is { } former)
+        {
+            yield return former;
+        }
+    }
 
     /// <summary>Gives each member its highest lag in any group.</summary>
     internal MembersView WithHighestLag(MembersView view) =>

@@ -28,7 +28,7 @@ internal static class ReplicationProgress
 
         // Unless the application is up, the group may have no leader, or may not exist yet.
         bool expectsLeader = vitals.Program.IsHealthy || vitals.IsProgramUnknown;
-        TimeSpan timeout = expectsLeader ? Limit(run, limit) : BriefTimeout;
+        TimeSpan timeout = expectsLeader ? run.TimeoutAtMost(limit) : BriefTimeout;
         MembersView? pages = await TryListAsync(run, view, ProgramNode.Pages, timeout, cancellation);
         return vitals with { Pages = pages, IsLagUnknown = pages is null && expectsLeader };
     }
@@ -50,7 +50,7 @@ internal static class ReplicationProgress
 
         using var calls = new SemaphoreSlim(OtherGroups.CallsMax);
         TimeProvider time = run.Terminal.Time;
-        TimeSpan timeout = Limit(run, limit ?? MembersView.CatchUpTimeout);
+        TimeSpan timeout = run.TimeoutAtMost(limit ?? MembersView.CatchUpTimeout);
 
         // A voter that is down is reported as such, except in the page group, where it counts as lagging.
         List<(GroupId Id, MembersView First, MembersView Voters)> groups = [(GraftNode.DefaultGroup, view, view)];
@@ -143,13 +143,11 @@ internal static class ReplicationProgress
 
     /// <summary>Returns a group's <see cref="MemberHealth.SpareVoters"/>, or null if no voter is missing.</summary>
     internal static int? CountSpareVoters(MembersView group, MembersView voters, List<NodeId>? lagging) =>
-        lagging is null || (lagging.Count == 0 && !group.HasLostVoterOutside(voters.Membership))
+        lagging is null || (lagging.Count == 0 && !group.HasVoterOutside(voters.Membership))
             ? null
             : group.CountSpareVoters(node =>
                 voters.Find(node) is { } member && voters.IsUp(member) && !lagging.Contains(node)
             );
-
-    private static TimeSpan Limit(Invocation run, TimeSpan? limit) => limit < run.Timeout ? limit.Value : run.Timeout;
 
     /// <summary>Queries a group's leader over the open connections. Returns null if none responds.</summary>
     /// <remarks>A node forwards the call to the group's leader, but only if the node belongs to the group.</remarks>

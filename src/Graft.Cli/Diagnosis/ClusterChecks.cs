@@ -118,6 +118,15 @@ internal static class ClusterChecks
             AddTolerance(checks, health);
         }
 
+        if (vitals?.Pages?.DescribeVoterOutside(view.Membership) is { } former)
+        {
+            checks.Add(
+                CheckLevel.Warn,
+                former,
+                "keep that node running. If this persists, start the nodes that are down, and finish any upgrade"
+            );
+        }
+
         foreach (GroupFinding finding in GroupFinding.Of(view, groups))
         {
             checks.Add(finding.Level, finding.Text, finding.Advice, finding.Command + commandSuffix);

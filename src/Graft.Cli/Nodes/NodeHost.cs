@@ -74,6 +74,25 @@ internal sealed class NodeHost : IAsyncDisposable
         }
     }
 
+    /// <summary>Keeps a removed node running for as long as a <c>graft run</c> application needs its vote.</summary>
+    /// <exception cref="FailureException">The node was stopped first.</exception>
+    internal async Task FinishRemovalAsync(CancellationToken stop)
+    {
+        if (_program is not null && !await _program.UntilReleasedAsync(stop))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Incomplete, "this node stopped before its removal was complete")
+                {
+                    Facts =
+                    [
+                        "the application's data may still need this node's vote",
+                        "unless graft status --check passes, keep the data directory and start the node again",
+                    ],
+                }
+            );
+        }
+    }
+
     /// <summary>
     /// Runs until the node is stopped or fails. A node that is removed without being asked to stop stays idle, and can
     /// be added again.
@@ -90,6 +109,11 @@ internal sealed class NodeHost : IAsyncDisposable
         if (first == program)
         {
             return new NodeEnd(NodeEndKind.Failed, $"The node can no longer run the application. {await program}");
+        }
+
+        if (first == node.Removed)
+        {
+            await FinishRemovalAsync(stop);
         }
 
         if (first == node.Removed && !(await node.Removed).ShallStop)

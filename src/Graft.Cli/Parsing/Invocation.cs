@@ -155,6 +155,9 @@ internal sealed class Invocation
             ? length
             : throw Failure.Usage($"{source}: expected a duration such as 500ms, 5s or 1m, found '{text}'");
 
+    /// <summary>Returns <see cref="Timeout"/>, or the limit if there is one and it is shorter.</summary>
+    internal TimeSpan TimeoutAtMost(TimeSpan? limit) => limit < Timeout ? limit.Value : Timeout;
+
     /// <summary>
     /// Returns a setting's value from the flag, or else from an environment variable or configuration file. Returns
     /// null if the setting has no value.

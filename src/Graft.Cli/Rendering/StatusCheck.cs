@@ -25,7 +25,7 @@ internal sealed record StatusCheck(string Summary)
         }
 
         line += vitals.IsIncomplete ? $"; {vitals.Gap}" : "";
-        line += string.Concat(vitals.Lagging.Select(member => $"; {vitals.DescribeLagging(member)}"));
+        line += string.Concat(vitals.DescribeLagging(view).Select(static text => $"; {text}"));
         if (GroupFinding.Of(view, vitals.Groups) is { Count: > 0 } findings)
         {
             line += string.Concat(findings.Select(static finding => $"; {finding.Text}"));

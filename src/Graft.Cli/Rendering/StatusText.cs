@@ -34,12 +34,12 @@ internal static class StatusText
             : vitals.WhyGroupsUnknown is not null ? " (default group only)"
             : "";
         return $"{cluster}  {ClusterHealth.Of(view, vitals)}{scope}\n\n{MembersText.Table(view, vitals, shape)}\n"
-            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Lagging(vitals)}"
+            + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Lagging(view, vitals)}"
             + $"{Groups(view, vitals, commandSuffix)}{advice}";
     }
 
-    private static string Lagging(MemberHealth vitals) =>
-        string.Concat(vitals.Lagging.Select(member => $"{vitals.DescribeLagging(member)}\n"));
+    private static string Lagging(MembersView view, MemberHealth vitals) =>
+        string.Concat(vitals.DescribeLagging(view).Select(static text => $"{text}\n"));
 
     private static string Groups(MembersView view, MemberHealth vitals, string commandSuffix)
     {

@@ -80,6 +80,7 @@ internal static class ServedNode
 
         if (node.IsRemoved)
         {
+            await node.FinishRemovalAsync(stop.Token);
             throw new FailureException(
                 new Failure(FailureCode.Refused, "this node was removed from its cluster")
                 {

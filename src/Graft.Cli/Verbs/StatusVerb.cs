@@ -63,7 +63,7 @@ internal static class StatusVerb
                 result is null || run.IsJson ? Render(run, cluster, view, vitals, seen, result) : $"{result.Summary}\n"
             );
             return result is { HasPassed: false } ? (int)FailureCode.Findings
-                : view is null || !ClusterHealth.Of(view).HasQuorum ? (int)FailureCode.NoQuorum
+                : view is null || !vitals.HasQuorum(view) ? (int)FailureCode.NoQuorum
                 : 0;
         });
     }

@@ -172,9 +172,20 @@ public sealed record MembersView(
     internal int CountSpareVoters(Func<NodeId, bool> isReady) =>
         Members.Count(member => member.Member.IsVoter && isReady(member.Node)) - Membership.Quorum.Incoming.Size;
 
-    /// <summary>Returns whether an unreachable voter of this group has no vote in another group.</summary>
-    internal bool HasLostVoterOutside(Membership other) =>
-        Members.Any(member => member is { Member.IsVoter: true, IsReachable: false } && !other.IsVoter(member.Node));
+    /// <summary>Returns whether a voter of this group is a learner in, or absent from, another group.</summary>
+    internal bool HasVoterOutside(Membership other) => DescribeVoterOutside(other) is not null;
+
+    /// <summary>Describes the voter that <see cref="HasVoterOutside"/> finds, or returns null.</summary>
+    internal string? DescribeVoterOutside(Membership other) =>
+        Members.FirstOrDefault(member =>
+            member.Member.IsVoter && other.Find(member.Node) is null or { Role: MemberRole.Learner }
+        )
+            is { } former
+            ? WithNames($"{former.Node} was removed or demoted, but still votes on the application's data")
+            : null;
+
+    /// <summary>Returns whether a node is a voter other than the leader.</summary>
+    internal bool IsVotingFollower(NodeId node) => node != Leader && Find(node) is { Member.IsVoter: true };
 
     /// <summary>Raises each member's lag to its lag in another group, if that is known and higher.</summary>
     internal MembersView WithLagOf(MembersView? other) =>

@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
 
@@ -10,8 +11,9 @@ namespace Graft.Programs;
 /// </remarks>
 internal static class PageMembers
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan JoinPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan NoticeDelay = 20 * PollInterval;
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -24,9 +26,9 @@ internal static class PageMembers
     /// <exception cref="IOException">No other machine has joined.</exception>
     internal static async Task UntilJoinedAsync(GraftGroup pages, int machines, CancellationToken cancellation)
     {
-        for (TimeSpan waited = TimeSpan.Zero; waited < JoinTimeout && CountVoters() < machines; waited += JoinPause)
+        for (TimeSpan waited = TimeSpan.Zero; waited < JoinTimeout && CountVoters() < machines; waited += PollInterval)
         {
-            await Task.Delay(JoinPause, cancellation);
+            await Task.Delay(PollInterval, cancellation);
         }
 
         if (CountVoters() < Math.Min(machines, 2))
@@ -67,30 +69,65 @@ internal static class PageMembers
                 + "database. Wait for replication to finish before you stop or replace another machine.";
     }
 
-    /// <summary>Returns the next step toward the cluster's membership, which is empty if none is needed.</summary>
-    /// <remarks>Promotions come last, because the leader refuses them until the learner has caught up.</remarks>
-    internal static MembershipChange NextChange(Membership main, Membership pages, NodeId? leader)
+    /// <summary>Returns the changes that would give the page group the cluster's membership.</summary>
+    /// <remarks>
+    /// Promotions come first, because a removal may need the new votes. They are separate changes, so that a learner
+    /// that is behind doesn't delay the others.
+    /// </remarks>
+    internal static List<MembershipChange> ListChanges(Membership main, Membership pages, NodeId? leader)
     {
-        (MembershipChange leaving, MembershipChange promotions) = (MembershipChange.None, MembershipChange.None);
+        List<MembershipChange> promotions = [];
+        MembershipChange leaving = MembershipChange.None;
         foreach (Member member in pages.Members)
         {
+            // A leader first hands over the application, and its successor then removes or demotes it.
             switch (main.Find(member.Id)?.Role, member.Role)
             {
-                case (null, _):
+                case (null, _) when member.Id != leader:
                     leaving = leaving.Remove(member.Id);
                     break;
-
-                // A demoted leader first hands over the application, and its successor makes this change.
                 case (MemberRole.Learner, MemberRole.Voter) when member.Id != leader:
                     leaving = leaving.Demote(member.Id);
                     break;
                 case (MemberRole.Voter, MemberRole.Learner):
-                    promotions = promotions.Promote(member.Id);
+                    promotions.Add(MembershipChange.None.Promote(member.Id));
                     break;
             }
         }
 
-        return leaving.Edits.Length > 0 ? leaving : promotions;
+        return leaving.Edits.IsEmpty ? promotions : [.. promotions, leaving];
+    }
+
+    /// <summary>Waits until a node that has left the cluster no longer votes in the page group.</summary>
+    /// <remarks>The page group may need the node's vote to commit that change.</remarks>
+    /// <returns>False if the node stopped first.</returns>
+    internal static async Task<bool> UntilReleasedAsync(GraftNode node, ILogger logger, CancellationToken stop)
+    {
+        GraftGroup? pages = node.FindDependentGroup();
+        for (
+            TimeSpan waited = TimeSpan.Zero;
+            pages is { View.Removed: null } && pages.Members.IsVoter(node.Id);
+            waited += PollInterval
+        )
+        {
+            if (stop.IsCancellationRequested || node.Failed.IsCompleted)
+            {
+                return false;
+            }
+
+            if (waited == NoticeDelay)
+            {
+                Log.Warns(
+                    logger,
+                    "This node was removed from the cluster, but may still vote on the application's data. Keep it "
+                        + "running until it exits or reports that it is idle."
+                );
+            }
+
+            await Task.Delay(PollInterval, CancellationToken.None);
+        }
+
+        return true;
     }
 
     /// <summary>
@@ -103,20 +140,45 @@ internal static class PageMembers
     {
         while (!ended.IsCancellationRequested)
         {
-            try
-            {
-                await Task.Delay(Pause, ended);
-                await main.WaitAsync(ReadConsistency.Linearizable, cancellation: ended);
-                MembershipChange change = NextChange(main.Members, pages.Members, pages.Leader);
-                if (change.Edits.Length > 0)
-                {
-                    await pages.Roster.ChangeAsync(new MembersRequest(change), cancellation: ended);
-                }
-            }
-            catch (Exception exception) when (exception is GraftException or OperationCanceledException)
-            {
-                // Too few members are reachable, or another change is in progress. Retry later.
-            }
+            bool isInSync =
+                ListChanges(main.Members, pages.Members, pages.Leader).Count == 0
+                || await TryApplyAsync(main, pages, ended);
+            await Task.Delay(isInSync ? PollInterval : RetryDelay, ended)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task<bool> TryApplyAsync(GraftGroup main, GraftGroup pages, CancellationToken ended)
+    {
+        // A node joins the cluster before the page group, so the cluster's membership must be the newer of the two.
+        Membership replicas = pages.Members;
+        if (!await TryAsync(async () => await main.WaitAsync(ReadConsistency.Linearizable, cancellation: ended)))
+        {
+            return false;
+        }
+
+        bool isApplied = true;
+        foreach (MembershipChange change in ListChanges(main.Members, replicas, pages.Leader))
+        {
+            isApplied &= await TryAsync(() =>
+                pages.Roster.ChangeAsync(new MembersRequest(change), cancellation: ended)
+            );
+        }
+
+        return isApplied;
+    }
+
+    private static async Task<bool> TryAsync(Func<Task> step)
+    {
+        try
+        {
+            await step();
+            return true;
+        }
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
+        {
+            // Too few members are reachable, a learner is behind, or another change is in progress.
+            return false;
         }
     }
 }

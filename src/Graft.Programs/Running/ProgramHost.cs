@@ -324,17 +324,18 @@ internal sealed class ProgramHost(
     // Cancels the source once the application must move or make way for maintenance.
     private async Task WatchAsync(CancellationTokenSource interrupted)
     {
-        bool wasLedElsewhere = false;
+        bool hadToMove = false;
         while (!interrupted.IsCancellationRequested)
         {
             await PauseAsync(MoveDelay, interrupted.Token);
-            bool isLedElsewhere = placement.IsLedElsewhere();
-            if (_maintenance.HasRequests || (wasLedElsewhere && isLedElsewhere))
+            bool mustMove =
+                placement.IsLedElsewhere() || await placement.FindReplacementAsync(interrupted.Token) is not null;
+            if (_maintenance.HasRequests || (hadToMove && mustMove))
             {
                 await interrupted.CancelAsync();
             }
 
-            wasLedElsewhere = isLedElsewhere;
+            hadToMove = mustMove;
         }
     }
 }

@@ -38,6 +38,40 @@ internal sealed class ProgramPlacement(
     /// <remarks>A node started with <c>graft start</c> can't, and is not a voter in the page group.</remarks>
     internal bool IsLedElsewhere() => _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
 
+    /// <summary>Returns a machine that can take over if this one was removed or demoted, or else null.</summary>
+    /// <remarks>A removed node no longer learns who leads the default group, so it can't simply follow.</remarks>
+    internal async Task<NodeId?> FindReplacementAsync(CancellationToken cancellation)
+    {
+        if (_main.View.Removed is null && _main.Members.Find(node.Id) is not { Role: MemberRole.Learner })
+        {
+            return null;
+        }
+
+        try
+        {
+            MembersView view = await pages.Roster.ListAsync(cancellation: cancellation);
+            foreach (MemberView member in view.Members.OrderBy(member => (member.Node != _main.Leader, member.Lag)))
+            {
+                if (
+                    member.Node != node.Id
+                    && view.IsUp(member)
+                    && _main.Members.IsVoter(member.Node)
+                    && !LeadershipTransfers.IsUnlikelySuccessor(view, member.Node)
+                    && !await pages.IsMemberHaltedAsync(member.Node)
+                )
+                {
+                    return member.Node;
+                }
+            }
+        }
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
+        {
+            // This node no longer leads the page group.
+        }
+
+        return null;
+    }
+
     /// <summary>Adds this machine's databases and directories to a report.</summary>
     internal NodeVitals DescribeFiles(NodeVitals vitals) =>
         vitals with
@@ -59,6 +93,11 @@ internal sealed class ProgramPlacement(
     /// <exception cref="IOException">The application must wait. The message gives the reason.</exception>
     internal async Task<(NodeId? Elsewhere, string[] ToAdopt)> ChooseAsync(CancellationToken cancellation)
     {
+        if (await FindReplacementAsync(cancellation) is { } replacement)
+        {
+            return (replacement, []);
+        }
+
         (string[] databases, string[] roots, long lastRun, PageStateMachine replica) = await ReadCatalogAsync(
             cancellation
         );

@@ -89,9 +89,10 @@ internal sealed class ClusterReport(ClusterView cluster)
         }
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
-        int lagging = all.Count(static member => member.IsLagging);
-        lagging += view is not null && pages?.HasLostVoterOutside(status.Membership) == true ? 1 : 0;
-        int spare = lagging > 0 ? evidence.CountPossibleSpares(all) : reachable - quorum.Size;
+        bool lacksReplica =
+            all.Exists(static member => member.IsLagging)
+            || (view is not null && pages?.HasVoterOutside(status.Membership) == true);
+        int spare = lacksReplica ? evidence.CountPossibleSpares(all) : reachable - quorum.Size;
         string? gap = status.Leader is null ? null : evidence.FindGap(all);
         int canLose = status.Leader is null ? 0 : Math.Min(spare, evidence.CountVerifiedSpares(all));
         return new JsonObject
@@ -112,11 +113,11 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["reachable"] = reachable,
                 ["tolerance"] = quorum.Tolerance,
             },
-            ["health"] = FindProblem(status, known, quorum, reachable, lagging)
+            ["health"] = FindProblem(status, known, quorum, reachable, lacksReplica)
                 ?? (gap is null ? "HEALTHY" : "UNKNOWN"),
             ["can_lose"] = Math.Max(0, canLose),
             ["alarms"] = new JsonArray([
-                .. cluster.Alarms.Of(status, all, known, spare, gap).Select(static alarm => alarm.ToJson()),
+                .. cluster.Alarms.Of(status, all, evidence, spare, gap).Select(static alarm => alarm.ToJson()),
             ]),
             ["explanation"] = status.Explain(),
         };
@@ -151,7 +152,7 @@ internal sealed class ClusterReport(ClusterView cluster)
         IReadOnlyList<MemberReport> reports,
         MajorityQuorum quorum,
         int reachable,
-        int lagging
+        bool lacksReplica
     ) =>
         status.Leader is null || (status.Role == Role.Leader && reachable < quorum.Size)
             ? reachable < quorum.Size
@@ -161,7 +162,7 @@ internal sealed class ClusterReport(ClusterView cluster)
             && reports.All(static report => report.Vitals is null or { IsHalted: true })
             && reports.Any(static report => report.Vitals is { IsHalted: true })
                 ? "HALTED"
-                : reachable - lagging < quorum.Voters
+                : reachable < quorum.Voters || lacksReplica
                     ? "DEGRADED"
                     : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 })
                         ? "DEGRADED"

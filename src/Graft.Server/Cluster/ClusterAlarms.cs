@@ -27,21 +27,22 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
 
     /// <param name="status">This node's view of the group.</param>
     /// <param name="members">The members and their reachability.</param>
-    /// <param name="reports">The members' own reports.</param>
+    /// <param name="evidence">The leaders' views and the members' reports.</param>
     /// <param name="spareVoters">The number of up-to-date voters beyond a quorum, which can be negative.</param>
     /// <param name="gap">The reason why the health is unknown, or null.</param>
     internal IReadOnlyList<ClusterAlarm> Of(
         GroupStatus status,
         IReadOnlyList<SeenMember> members,
-        IReadOnlyList<MemberReport> reports,
+        HealthEvidence evidence,
         int spareVoters,
         string? gap
     )
     {
+        IReadOnlyList<MemberReport> reports = evidence.Reports;
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         ClusterAlarm[] all =
         [
-            .. OfLeader(status, members, spareVoters),
+            .. OfLeader(status, members, spareVoters, evidence.Pages?.View),
             .. OfGap(gap),
             .. members.SelectMany(member => OfMember(status, member)),
             .. reports.SelectMany(report => OfNode(report, members)),
@@ -52,7 +53,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 members.Any(each =>
                     each is { IsReachable: true, Member.IsVoter: true }
                     && !MemberWatch.HasReported(each.Member.Id, reports)
-                )
+                ),
+                isMoving: status.Leader is { } leader && evidence.Pages?.View.IsVotingFollower(leader) == true
             ),
             .. OfCluster(reports, members.All(static member => member.IsReachable), now),
         ];
@@ -79,7 +81,8 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
     private static IEnumerable<ClusterAlarm> OfLeader(
         GroupStatus status,
         IReadOnlyList<SeenMember> members,
-        int spareVoters
+        int spareVoters,
+        MembersView? pages
     )
     {
         int voters = members.Count(static member => member.Member.IsVoter);
@@ -122,7 +125,7 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 "one more failure will stop all writes",
                 voters <= 2 ? "a cluster needs three voters to tolerate one failure"
                     : up == needed ? "a voter is down"
-                    : "a voter has not caught up"
+                    : pages?.DescribeVoterOutside(status.Membership) ?? "a voter has not caught up"
             );
         }
     }

@@ -10,10 +10,12 @@ internal static class ProgramAlarms
     /// <param name="nodes">The members that responded.</param>
     /// <param name="doctor">The command that runs <c>graft doctor</c> against this cluster.</param>
     /// <param name="isIncomplete">Whether a voter that may be running the application sent no report.</param>
+    /// <param name="isMoving">Whether the application is about to follow the default group's new leader.</param>
     internal static IEnumerable<ClusterAlarm> Of(
         IReadOnlyList<NodeVitals> nodes,
         string doctor,
-        bool isIncomplete = false
+        bool isIncomplete,
+        bool isMoving
     )
     {
         if (ProgramVerdict.Of(nodes) is not { } verdict)
@@ -31,6 +33,16 @@ internal static class ProgramAlarms
                     ? verdict.Active!.ProgramFailure
                     : "requests wait for up to 30 seconds, and then fail, while the application isn't listening",
                 doctor
+            );
+        }
+        else if (isMoving)
+        {
+            yield return new ClusterAlarm(
+                "application-moving",
+                IsError: false,
+                $"{verdict.Name} is about to move to the leader",
+                "this normally takes a few seconds after a leadership change, and restarts the application",
+                Help
             );
         }
 

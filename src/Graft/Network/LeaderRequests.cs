@@ -17,7 +17,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     // removal by querying other members.
     private static readonly TimeSpan NotifyTimeout = TimeSpan.FromSeconds(1);
 
-    private const double TransferShare = 0.9;
+    // Waits end slightly before the caller's deadline, so that the caller receives the outcome.
+    private const double WaitShare = 0.9;
 
     private readonly List<NodeId> _leaving = [];
 
@@ -28,6 +29,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     internal required WriteScheduler Writes { get; init; }
 
     internal required LeadershipTransfers Transfers { get; init; }
+
+    internal required DependentMembers Dependent { private get; init; }
 
     /// <summary>
     /// Whether a local group is removing a node and has not sent the removal notification yet. Until then, another
@@ -78,7 +81,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 method switch
                 {
                     CallMethod.ListMembers => ListAsync(group),
-                    CallMethod.PlanMembers => PlanAsync(group, request!),
+                    CallMethod.PlanMembers => PlanAsync(group, request!, left),
                     _ => ChangeAsync(group, request!, left),
                 },
             timeout > TimeSpan.Zero ? timeout : DefaultTimeout,
@@ -113,12 +116,11 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
             cancellation
         );
 
-    // Finish slightly before the caller's deadline, so that the caller receives the outcome.
     private async Task<WriteResult> TransferAsync(GroupActor group, NodeId? target, TimeSpan left) =>
         new(
             LogIndex.Zero,
             TransferReply.Encode(
-                await Transfers.TransferAsync(group, target, WaitTime.Clamp(left * TransferShare), isLeaving: false)
+                await Transfers.TransferAsync(group, target, WaitTime.Clamp(left * WaitShare), isLeaving: false)
             )
         );
 
@@ -128,16 +130,16 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         return new WriteResult(view.Index, view.Encode());
     }
 
-    private static async Task<WriteResult> PlanAsync(GroupActor group, MembersRequest request)
+    private async Task<WriteResult> PlanAsync(GroupActor group, MembersRequest request, TimeSpan left)
     {
-        MembersPlan plan = await group.PlanMembersAsync(request);
+        MembersPlan plan = await Dependent.PlanAsync(group, request, left);
         return new WriteResult(plan.Now.Index, plan.Encode());
     }
 
     private async Task<WriteResult> ChangeAsync(GroupActor group, MembersRequest request, TimeSpan left)
     {
         Instant deadline = clock.Now + left;
-        MembersPlan plan = await group.PlanMembersAsync(request);
+        MembersPlan plan = await Dependent.PlanAsync(group, request, left);
         if (plan.IsRefused)
         {
             throw plan.ToException();
@@ -197,6 +199,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         }
 
         Array.ForEach(removed, node => _ = ForgetAsync(group, node));
+        await Dependent.WaitForReleaseAsync(group, plan, WaitTime.Clamp((deadline - clock.Now) * WaitShare));
         return new WriteResult(index, notified);
     }
 

@@ -51,6 +51,7 @@ public sealed partial class GraftNode : IAsyncDisposable
 #pragma warning restore CA2213
     private Task? _stopped;
     private bool _isUp;
+    private volatile bool _isStopRequested;
 
     private GraftNode(
         NodeRuntime runtime,
@@ -67,6 +68,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             DefaultTimeout = options.DefaultTimeout,
             Writes = new WriteScheduler(seams.Turns),
             Transfers = new LeadershipTransfers(runtime, options.DependentGroup),
+            Dependent = new DependentMembers(runtime, options.DependentGroup),
         };
         CancellationToken stopping = _stopping.Token;
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
@@ -334,11 +336,16 @@ public sealed partial class GraftNode : IAsyncDisposable
         GroupId id,
         TimeSpan patience,
         CancellationToken cancellation = default
-    ) => await _reports.QueryAsync(id, Group(id).Members, patience, cancellation);
+    ) => await _reports.QueryAsync(id, Group(id).Members.Members, patience, cancellation);
 
     /// <summary>Like <see cref="AskMembersAsync"/> for the default group, but without this node's report.</summary>
     internal Task<MemberReport[]> AskPeersAsync(TimeSpan timeout) =>
-        _reports.QueryPeersAsync(DefaultGroup, Group().Members, timeout);
+        _reports.QueryAsync(
+            DefaultGroup,
+            Array.FindAll(Group().Members.Members.ToArray(), member => member.Id != Id),
+            timeout,
+            CancellationToken.None
+        );
 
     /// <summary>
     /// Sends a notification to the applications on the other members (<see cref="NodeSeams.Told"/>). Works without a
@@ -502,9 +509,20 @@ public sealed partial class GraftNode : IAsyncDisposable
     // Called by the actor of the group that the node was removed from.
     private void OnRemoved(Removal removal)
     {
+        // The dependent group can report before or after the default group, which alone says whether to stop.
+        bool isDependent = removal.Group == _options.DependentGroup;
+        if (removal.Group == DefaultGroup)
+        {
+            _isStopRequested = removal.ShallStop;
+        }
+
         bool hasLeftAllGroups = _removals.Add(removal);
-        _removed.TrySetResult(removal);
-        if (removal.ShallStop && hasLeftAllGroups)
+        if (!isDependent)
+        {
+            _removed.TrySetResult(removal);
+        }
+
+        if (hasLeftAllGroups && (isDependent ? _isStopRequested : removal.ShallStop))
         {
             _runtime.Scheduler.Start(() => _ = StopSoonAsync());
         }

@@ -91,32 +91,22 @@ internal sealed class MemberReports
         }
     }
 
-    /// <summary>Queries all members concurrently.</summary>
+    /// <summary>Queries members concurrently.</summary>
     internal Task<MemberReport[]> QueryAsync(
         GroupId group,
-        Membership members,
+        ReadOnlySpan<Member> members,
         TimeSpan timeout,
         CancellationToken cancellation
     )
     {
         List<Task<MemberReport>> queries = [];
-        foreach (Member member in members.Members)
+        foreach (Member member in members)
         {
             queries.Add(member.Id == Self ? ReportAsync(group) : QueryAsync(group, member.Id, timeout, cancellation));
         }
 
         return ContextTasks.WhenAllAsync(queries);
     }
-
-    /// <summary>Queries all members except this node.</summary>
-    internal Task<MemberReport[]> QueryPeersAsync(GroupId group, Membership members, TimeSpan timeout) =>
-        ContextTasks.WhenAllAsync(
-            members
-                .Members.ToArray()
-                .Where(member => member.Id != Self)
-                .Select(member => QueryAsync(group, member.Id, timeout, CancellationToken.None))
-                .ToList()
-        );
 
     /// <summary>Returns this node's name, or null if the node has none.</summary>
     internal required Func<string?> OwnName { get; init; }

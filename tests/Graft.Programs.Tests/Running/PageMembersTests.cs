@@ -20,12 +20,37 @@ public sealed class PageMembersTests
         MembershipVerb? expected
     )
     {
-        MembershipChange change = PageMembers.NextChange(WithSecond(main), WithSecond(pages), new NodeId(leader));
+        List<MembershipChange> changes = PageMembers.ListChanges(
+            WithSecond(main),
+            WithSecond(pages),
+            new NodeId(leader)
+        );
 
-        Assert.Equal(expected, change.Edits.Select(static edit => (MembershipVerb?)edit.Verb).SingleOrDefault());
+        Assert.Equal(
+            expected,
+            changes.Select(static change => (MembershipVerb?)change.Edits.Single().Verb).SingleOrDefault()
+        );
 
         static Membership WithSecond(MemberRole role) =>
             Membership.Of([new Member(new NodeId(1), MemberRole.Voter), new Member(new NodeId(2), role)]);
+    }
+
+    [Fact]
+    public void Each_promotion_is_tried_separately_and_before_a_removal()
+    {
+        (NodeId fourth, NodeId fifth, MembershipChange none) = (new(4), new(5), MembershipChange.None);
+        var pages = Membership.Of([
+            .. Cluster.Members,
+            new(fourth, MemberRole.Learner),
+            new(fifth, MemberRole.Learner),
+        ]);
+
+        Assert.Equal(
+            [$"{none.Promote(fourth)}", $"{none.Promote(fifth)}", $"{none.Remove(new NodeId(2))}"],
+            PageMembers
+                .ListChanges(Membership.Of(1, 3, 4, 5), pages, new NodeId(1))
+                .Select(static change => $"{change}")
+        );
     }
 
     [Fact]
