@@ -39,6 +39,11 @@ public sealed class DependentGroupTests
             await StartAsync(world, lagging);
             GraftGroup group = world.Nodes[current].Group();
             var request = new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id));
+            Assert.Equal(
+                MembershipRefusal.NotCaughtUp,
+                (await group.Roster.PlanAsync(request, cancellation: Token)).Refusal
+            );
+            request = request with { Force = true };
 
             MembersPlan plan = await group.Roster.PlanAsync(request, cancellation: Token);
             await group.Roster.ChangeNowAsync(request);
@@ -57,7 +62,9 @@ public sealed class DependentGroupTests
             await world.World.DelayAsync(TimeSpan.FromSeconds(5));
             GraftGroup group = world.Nodes["b"].Group();
 
-            await group.Roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id)));
+            await group.Roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.Demote(world.Nodes["a"].Id)) { Force = true }
+            );
 
             Assert.Equal(world.Nodes["b"].Id, group.Leader);
         });
@@ -327,7 +334,29 @@ public sealed class DependentGroupTests
                 );
             await world.World.DelayAsync(TimeSpan.FromSeconds(30));
 
-            Assert.True(a.Group(Second).Members.IsVoter(b.Id));
+            Assert.Equal(MemberRole.Learner, b.Group(Second).Members.Find(b.Id)?.Role);
+        });
+
+    [Fact]
+    public void A_learner_that_has_the_data_can_replace_a_voter_in_one_change() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world, lagging: "");
+            (Roster roster, NodeId b, NodeId c) = (
+                world.Nodes["a"].Group().Roster,
+                world.Nodes["b"].Id,
+                world.Nodes["c"].Id
+            );
+            await ChangeAsync(world, MembershipChange.None.Demote(c));
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Demote(c)));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+
+            MembersPlan plan = await roster.PlanAsync(
+                new MembersRequest(MembershipChange.None.Promote(c).Remove(b)),
+                cancellation: Token
+            );
+
+            Assert.False(plan.IsRefused, plan.Why);
         });
 
     private static async Task RemoveAsync(MemoryCluster world, string node) =>

@@ -75,10 +75,21 @@ internal sealed class NodeHost : IAsyncDisposable
     }
 
     /// <summary>Keeps a removed node running for as long as a <c>graft run</c> application needs its vote.</summary>
+    /// <returns>False if the node was added back or has failed, both of which <see cref="RunAsync"/> handles.</returns>
     /// <exception cref="FailureException">The node was stopped first.</exception>
-    internal async Task FinishRemovalAsync(CancellationToken stop)
+    internal async Task<bool> FinishRemovalAsync(CancellationToken stop)
     {
-        if (_program is not null && !await _program.UntilReleasedAsync(stop))
+        if (_program is null)
+        {
+            return true;
+        }
+
+        try
+        {
+            Task<bool> released = _program.UntilReleasedAsync(stop);
+            return await Task.WhenAny(released, _server.Node.Failed, _program.Failed) == released && await released;
+        }
+        catch (OperationCanceledException)
         {
             throw new FailureException(
                 new Failure(FailureCode.Incomplete, "this node stopped before its removal was complete")
@@ -106,20 +117,25 @@ internal sealed class NodeHost : IAsyncDisposable
         GraftNode node = _server.Node;
         Task<Exception> program = _program?.Failed ?? new TaskCompletionSource<Exception>().Task;
         Task first = await Task.WhenAny(stopped.Task, node.Failed, node.Removed, program);
+        if (first == node.Removed)
+        {
+            if (await FinishRemovalAsync(stop))
+            {
+                if ((await node.Removed).ShallStop)
+                {
+                    await Task.Delay(ShutdownDelay, CancellationToken.None);
+                    return new NodeEnd(NodeEndKind.Removed, "");
+                }
+
+                onIdle();
+            }
+
+            first = await Task.WhenAny(stopped.Task, node.Failed, program);
+        }
+
         if (first == program)
         {
             return new NodeEnd(NodeEndKind.Failed, $"The node can no longer run the application. {await program}");
-        }
-
-        if (first == node.Removed)
-        {
-            await FinishRemovalAsync(stop);
-        }
-
-        if (first == node.Removed && !(await node.Removed).ShallStop)
-        {
-            onIdle();
-            first = await Task.WhenAny(stopped.Task, node.Failed);
         }
 
         if (first == node.Failed)
@@ -127,12 +143,6 @@ internal sealed class NodeHost : IAsyncDisposable
             return await node.Failed is { } failure
                 ? new NodeEnd(NodeEndKind.Failed, failure.Message)
                 : new NodeEnd(NodeEndKind.Removed, "");
-        }
-
-        if (first == node.Removed)
-        {
-            await Task.Delay(ShutdownDelay, CancellationToken.None);
-            return new NodeEnd(NodeEndKind.Removed, "");
         }
 
         return new NodeEnd(NodeEndKind.Stopped, "");

@@ -78,9 +78,8 @@ internal static class ServedNode
             await program.WriteMarkerAsync(data);
         }
 
-        if (node.IsRemoved)
+        if (node.IsRemoved && await node.FinishRemovalAsync(stop.Token))
         {
-            await node.FinishRemovalAsync(stop.Token);
             throw new FailureException(
                 new Failure(FailureCode.Refused, "this node was removed from its cluster")
                 {
@@ -89,7 +88,9 @@ internal static class ServedNode
                         $"{node.Name} is no longer a member of cluster {node.Cluster}",
                         $"to rejoin as a new member, delete {data} and start the node again",
                     ],
-                    Hints = [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
+                    Hints = read.Unchanged is not null
+                        ? []
+                        : [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
                 }
             );
         }

@@ -100,17 +100,22 @@ internal static class PageMembers
 
     /// <summary>Waits until a node that has left the cluster no longer votes in the page group.</summary>
     /// <remarks>The page group may need the node's vote to commit that change.</remarks>
-    /// <returns>False if the node stopped first.</returns>
+    /// <returns>False if the node was added back to the cluster first.</returns>
     internal static async Task<bool> UntilReleasedAsync(GraftNode node, ILogger logger, CancellationToken stop)
     {
-        GraftGroup? pages = node.FindDependentGroup();
+        (GraftGroup main, GraftGroup? pages, Removal removal) = (
+            node.Group(),
+            node.FindDependentGroup(),
+            await node.Removed
+        );
         for (
             TimeSpan waited = TimeSpan.Zero;
             pages is { View.Removed: null } && pages.Members.IsVoter(node.Id);
             waited += PollInterval
         )
         {
-            if (stop.IsCancellationRequested || node.Failed.IsCompleted)
+            stop.ThrowIfCancellationRequested();
+            if (main.View is var view && view.MembershipIndex > removal.Index && view.Membership.Contains(node.Id))
             {
                 return false;
             }

@@ -162,7 +162,10 @@ internal sealed class ProgramHost(
             if (await EndLastRunAsync(linked.Token) is { } stuck)
             {
                 await RecoverAsync(stuck, mayMove: true, linked.Token);
-                if (placement.IsLedElsewhere() && _main.Leader is { } next)
+                NodeId? successor = placement.IsLedElsewhere()
+                    ? _main.Leader
+                    : await placement.FindReplacementAsync(linked.Token);
+                if (successor is { } next)
                 {
                     await HandOverAsync(next, linked.Token);
                     return;

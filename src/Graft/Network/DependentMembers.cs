@@ -18,15 +18,16 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
     /// <summary>Plans a change. Refuses to drop a live replica while another voter lacks the data.</summary>
     internal async Task<MembersPlan> PlanAsync(GroupActor group, MembersRequest request, TimeSpan timeout)
     {
-        Instant deadline = DeadlineOf(timeout);
+        if (request.Force || FindDependent(group) is not { IsStopped: false } dependent)
+        {
+            return await group.PlanMembersAsync(request);
+        }
+
+        (Instant deadline, LogIndex goal) = (DeadlineOf(timeout), dependent.View.Commit);
         while (true)
         {
             MembersPlan plan = await group.PlanMembersAsync(request);
-            if (
-                request.Force
-                || FindDependent(group) is not { } dependent
-                || await FindUnreadyAsync(plan, dependent) is not { } unready
-            )
+            if (await FindUnreadyAsync(plan, dependent, goal) is not { } unready)
             {
                 return plan;
             }
@@ -73,7 +74,7 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
                 > voters.Length / 2;
     }
 
-    private static async Task<NodeId?> FindUnreadyAsync(MembersPlan plan, GroupActor dependent)
+    private static async Task<NodeId?> FindUnreadyAsync(MembersPlan plan, GroupActor dependent, LogIndex goal)
     {
         // A voter that is down or halted provides no copy, so the operator can always remove it.
         Membership replicas = dependent.View.Membership;
@@ -87,12 +88,12 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
                 return leader;
             }
 
-            dropsCopy |= await HasCopyAsync(member.Node);
+            dropsCopy |= replicas.IsVoter(member.Node) && !await dependent.IsMemberHaltedAsync(member.Node);
         }
 
         foreach (Member member in dropsCopy ? plan.After.Members.ToArray() : [])
         {
-            if (member is { IsVoter: true, IsWitness: false } && !await HasCopyAsync(member.Id))
+            if (member is { IsVoter: true, IsWitness: false } && !await IsReadyAsync(member.Id))
             {
                 return member.Id;
             }
@@ -100,8 +101,18 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
 
         return null;
 
-        async Task<bool> HasCopyAsync(NodeId node) =>
-            replicas.IsVoter(node) && !await dependent.IsMemberHaltedAsync(node);
+        // Only the dependent group's leader, which is normally this node, knows whether a member lags or has halted.
+        async Task<bool> IsReadyAsync(NodeId node)
+        {
+            RaftStatus status = await dependent.StatusAsync();
+            bool isPromoted = plan.Now.Find(node) is { Member.Role: MemberRole.Learner } && replicas.Contains(node);
+            bool isLagging =
+                status.Role == Role.Leader
+                && node != leader
+                && plan.Now.Find(node) is { IsReachable: true }
+                && status.Members.Any(each => each.Member.Id == node && each.Match < goal);
+            return (replicas.IsVoter(node) || isPromoted) && !isLagging && !await dependent.IsMemberHaltedAsync(node);
+        }
     }
 
     private static MembersPlan Refuse(MembersPlan plan, NodeId unready, GroupId dependent) =>

@@ -197,10 +197,10 @@ internal sealed class GroupJoins
     }
 
     // Adding a removed node back affects only the default group. The local replica of the dependent group is idle, so
-    // another member has to forward the request.
+    // another member has to forward the request. That group's leader then promotes this node if it is a voter.
     private async Task TryRejoinAsync(GroupId dependent)
     {
-        byte[] request = new MembersRequest(MembershipChange.None.Add(Self))
+        byte[] request = new MembersRequest(MembershipChange.None.AddLearner(Self))
         {
             Addresses = [(Self, _addresses.Own)],
         }.Encode();
@@ -213,7 +213,7 @@ internal sealed class GroupJoins
             if (view.Membership.Contains(Self) && others.Length > 0)
             {
                 int attempt = _tried[dependent] = _tried.GetValueOrDefault(dependent) + 1;
-                await _network.Endpoint.CallAsync(
+                CallReply reply = await _network.Endpoint.CallAsync(
                     others[attempt % others.Length].Node,
                     CallMethod.ChangeMembers,
                     dependent,
@@ -222,6 +222,10 @@ internal sealed class GroupJoins
                     hops: 0,
                     _stopping
                 );
+                if (reply.Status != ReplyStatus.Done && FailureReply.TryRead(reply.Body.Span, out FailureReply refusal))
+                {
+                    _runtime.Events?.NotJoined(dependent, refusal.Text);
+                }
             }
         }
         catch (Exception failure) when (failure is GraftException or CallException)
