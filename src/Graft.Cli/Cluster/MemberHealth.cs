@@ -32,7 +32,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
 
     /// <summary>
     /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter or a voter
-    /// of their own. Negative if writes have to wait for such a voter.
+    /// that the default group has removed or demoted. Negative if writes have to wait for such a voter.
     /// </summary>
     internal int? SpareVoters { get; init; }
 

@@ -71,7 +71,7 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
         bool HasQuorum(ReadOnlySpan<NodeId> voters) =>
             voters.IsEmpty
             || voters.ToArray().Count(node => plan.After.IsVoter(node) && plan.Now.Find(node) is { IsReachable: true })
-                > voters.Length / 2;
+                >= new MajorityQuorum(voters.Length).Size;
     }
 
     private static async Task<NodeId?> FindUnreadyAsync(MembersPlan plan, GroupActor dependent, LogIndex goal)
@@ -91,7 +91,13 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
             dropsCopy |= replicas.IsVoter(member.Node) && !await dependent.IsMemberHaltedAsync(member.Node);
         }
 
-        foreach (Member member in dropsCopy ? plan.After.Members.ToArray() : [])
+        if (!dropsCopy)
+        {
+            return null;
+        }
+
+        RaftStatus status = await dependent.StatusAsync();
+        foreach (Member member in plan.After.Members.ToArray())
         {
             if (member is { IsVoter: true, IsWitness: false } && !await IsReadyAsync(member.Id))
             {
@@ -104,7 +110,6 @@ internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId
         // Only the dependent group's leader, which is normally this node, knows whether a member lags or has halted.
         async Task<bool> IsReadyAsync(NodeId node)
         {
-            RaftStatus status = await dependent.StatusAsync();
             bool isPromoted = plan.Now.Find(node) is { Member.Role: MemberRole.Learner } && replicas.Contains(node);
             bool isLagging =
                 status.Role == Role.Leader
