@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
 # Records the files that a released build writes, so that tests can prove that later versions still read them.
 #
-#   eng/release-fixtures.sh PATH_OF_GRAFT OUTPUT_DIRECTORY
+#   eng/release-fixtures.sh CHECKOUT OUTPUT_DIRECTORY
 #
-# Run it once for each release, with that release's graft command. tests/Releases/README.md describes the output.
-# It requires curl and python3, and two free ports from PORT on.
+# CHECKOUT contains the unmodified sources of the release. tests/Releases/README.md describes the output. The script
+# requires Linux on x64, curl, python3, and two free ports from PORT on.
 set -euo pipefail
 
-graft=$(readlink -f "${1:?the path of the released graft command}")
+checkout=$(readlink -f "${1:?the checkout of the release}")
+graft=$checkout/graft
 output=$(readlink -m "${2:?the output directory}")
 port=${PORT:-24810}
 work=$(mktemp -d)
 node=
 trap '[ -z "$node" ] || kill -KILL "$node"; rm -rf "$work"' EXIT
 mkdir -p "$output"
-cd "$work"
+"$graft" --version
+dotnet build "$checkout/examples/Counter" --verbosity quiet -p:RunAnalyzers=false --output "$work/counter"
 export HOME=$work GRAFT_CONFIG=none GRAFT_NO_INPUT=1 GRAFT_TIMEOUT=60s
 
 wait_until() {
@@ -45,76 +47,138 @@ with zipfile.ZipFile(sys.argv[1], "w", zipfile.ZIP_DEFLATED, compresslevel=9) as
 PYTHON
 }
 
-# graft start: accounts and rows both in a snapshot and in the log after it.
 address=127.0.0.1:$port
-mkdir -p server archive
-echo "the cluster secret of the release fixtures" >server/secret
-echo "password of ada" >server/ada.password
-chmod 600 server/secret
 admin() { "$graft" "$@" -c "$address" --secret-file server/secret; }
-snapshot() { "$graft" snapshot now -c "$address" --token-file server/root.token; }
+as_root() { "$graft" "$@" -c "$address" --token-file server/root.token; }
 is_archived() { "$graft" archive find archive Niklaus | grep -q "INSERT INTO"; }
 has_base() { find archive -path '*/base/*' -type f | grep -q .; }
 start_node() {
-  "$graft" start "$address" --bootstrap --data server/data --secret-file server/secret "$@" >>start.log 2>&1 &
+  "$graft" start "$address" --bootstrap --data server/data --secret-file server/secret --webhook-host 127.0.0.1 "$@" \
+    >>"$work/start.log" 2>&1 &
   node=$!
   wait_until curl -sf "http://$address/readyz"
 }
 
-start_node
-admin command "
-  CREATE TABLE people(id INTEGER PRIMARY KEY, name TEXT UNIQUE, drawn DEFAULT (random()),
-    since DEFAULT CURRENT_TIMESTAMP);
-  CREATE TABLE orders(id INTEGER PRIMARY KEY, person REFERENCES people ON DELETE CASCADE, detail);
-  CREATE VIRTUAL TABLE notes USING fts5(body);
-  CREATE TRIGGER noted AFTER INSERT ON people BEGIN INSERT INTO notes VALUES ('added ' || new.name); END;
-  INSERT INTO people(name) VALUES ('Ada'), ('Grace');
-  INSERT INTO orders VALUES (1, 1, json_object('amount', 250)), (2, 2, json_object('amount', 7))"
-admin user add ada read write:orders --new-password-file server/ada.password
-admin user add root admin --no-password
-admin token create root --expires never >server/root.token
-snapshot
-admin user add reports read:people --no-password
-admin token create reports --expires never >server/reports.token
-admin command "INSERT INTO people(name) VALUES ('Edsger')"
-admin command "UPDATE orders SET detail = json_set(detail, '\$.paid', 1) WHERE id = 1"
-admin command "DELETE FROM people WHERE name = 'Grace'"
-admin command "INSERT INTO people(name) VALUES ('Barbara')"
-admin query "SELECT * FROM people" --csv --no-header >"$output/server-people.csv"
-stop_node KILL
-pack server server
+# The features that require effects replication. The webhook is paused before its table changes, so nothing is sent.
+add_effects_features() {
+  admin configuration set changes=on
+  as_root webhook add audit "http://127.0.0.1:$((port + 1))/" --table people >/dev/null
+  as_root webhook pause audit
+  admin command "
+    CREATE TABLE places(id INTEGER PRIMARY KEY, embedding F32_BLOB(2));
+    CREATE INDEX places_embedding ON places(libsql_vector_idx(embedding));
+    INSERT INTO places VALUES (1, vector32('[1, 0]')), (2, vector32('[0, 1]'))"
+}
 
-# An archive with a base snapshot and later writes. A node uploads a base at once only if its log has been compacted,
-# and compaction keeps the last 10,000 entries.
-start_node
-curl -sf -Z --parallel-max 16 -H "Authorization: Bearer $(cat server/root.token)" -H "Content-Type: application/json" \
-  -d '["SELECT 1"]' "http://$address/db/execute#[1-10100]" >/dev/null 2>&1
-snapshot
-stop_node TERM
-start_node --archive "$work/archive"
-wait_until has_base
-admin command "DELETE FROM people WHERE name = 'Edsger'"
-admin command "INSERT INTO people(name) VALUES ('Niklaus')"
-admin query "SELECT * FROM people" --csv --no-header >"$output/archive-people.csv"
-wait_until is_archived
-stop_node TERM
-pack archive archive
+# record_server MODE [OPTION]...
+# Accounts and rows, both in a snapshot and in the log after it.
+record_server() {
+  local mode=$1
+  mkdir -p "$output/$mode" "$work/$mode"/{server,archive}
+  cd "$work/$mode"
+  echo "the cluster secret of the release fixtures" >server/secret
+  echo "password of ada" >server/ada.password
+  chmod 600 server/secret
 
-# graft run: two databases, which the application still has open when the node stops.
-address=127.0.0.1:$((port + 1))
-mkdir run
-cd run
-"$graft" run "$address" -c "$address" --data data --database shop.db --database blog.db -- python3 -c "
-import pathlib, sqlite3, time
+  start_node "${@:2}"
+  admin command "
+    CREATE TABLE people(id INTEGER PRIMARY KEY, name TEXT UNIQUE, drawn DEFAULT (random()),
+      since DEFAULT CURRENT_TIMESTAMP);
+    CREATE TABLE orders(id INTEGER PRIMARY KEY, person REFERENCES people ON DELETE CASCADE, detail);
+    CREATE VIRTUAL TABLE notes USING fts5(body);
+    CREATE TRIGGER noted AFTER INSERT ON people BEGIN INSERT INTO notes VALUES ('added ' || new.name); END;
+    INSERT INTO people(name) VALUES ('Ada'), ('Grace');
+    INSERT INTO orders VALUES (1, 1, json_object('amount', 250)), (2, 2, json_object('amount', 7))"
+  admin user add ada read write:orders --new-password-file server/ada.password
+  admin user add root admin --no-password
+  admin token create root --expires never >server/root.token
+  [[ $mode != switched ]] || as_root configuration set replication=effects --yes
+  [[ $mode == statements ]] || add_effects_features
+  as_root snapshot now
+  admin user add reports read:people --no-password
+  admin token create reports --expires never >server/reports.token
+  admin command "INSERT INTO people(name) VALUES ('Edsger')"
+  admin command "UPDATE orders SET detail = json_set(detail, '\$.paid', 1) WHERE id = 1"
+  admin command "DELETE FROM people WHERE name = 'Grace'"
+  admin command "INSERT INTO people(name) VALUES ('Barbara')"
+  admin query "SELECT * FROM people" --csv --no-header >"$output/$mode/server-people.csv"
+  if [[ $mode != statements ]]; then
+    as_root changes --from 0 --table people --json --timeout 5s >"$output/$mode/server-changes.jsonl"
+  fi
+  stop_node KILL
+  pack "$mode/server" server
+}
+
+# A node uploads a base snapshot at once only if its log has been compacted, and compaction keeps the last 10,000
+# entries.
+compact_log() {
+  start_node
+  curl -sf -Z --parallel-max 16 -H "Authorization: Bearer $(cat server/root.token)" \
+    -H "Content-Type: application/json" -d '["SELECT 1"]' "http://$address/db/execute#[1-10100]" >/dev/null 2>&1
+  as_root snapshot now
+  stop_node TERM
+}
+
+# record_archive MODE
+# Continues after record_server. The archive of the switched cluster contains its whole log, including the switch.
+record_archive() {
+  [[ $1 == switched ]] || compact_log
+  start_node --archive "$PWD/archive"
+  [[ $1 == switched ]] || wait_until has_base
+  admin command "DELETE FROM people WHERE name = 'Edsger'"
+  admin command "INSERT INTO people(name) VALUES ('Niklaus')"
+  admin query "SELECT * FROM people" --csv --no-header >"$output/$1/archive-people.csv"
+  wait_until is_archived
+  stop_node TERM
+  pack "$1/archive" archive
+}
+
+is_upload_archived() {
+  rm -rf ../restored
+  "$graft" restore ../run-archive --files media --to ../restored && test -s ../restored/last.txt
+}
+
+# Two databases, which the application still has open when the node stops, and a directory of uploads.
+record_run() {
+  mkdir -p "$work"/{run/media,run-archive}
+  cd "$work/run"
+  "$graft" run "$address" -c "$address" --data data --database shop.db --database blog.db --files media \
+    --archive "$work/run-archive" -- python3 -c "
+import os, pathlib, sqlite3, time
+os.mkdir('media/photos')
+pathlib.Path('media/upload.tmp').write_text('photo' * 2000)
+os.rename('media/upload.tmp', 'media/photos/first.txt')
 databases = {name: sqlite3.connect(name + '.db', isolation_level=None) for name in ('shop', 'blog')}
+databases['shop'].execute('PRAGMA journal_mode=WAL')
 for name, db in databases.items():
     db.execute('CREATE TABLE visits(id INTEGER PRIMARY KEY, page TEXT)')
     for number in range(1, 21):
         db.execute('INSERT INTO visits(page) VALUES (?)', (name * 100 + str(number),))
     db.execute('DELETE FROM visits WHERE id % 5 = 0')
-pathlib.Path('../written').touch()
+pathlib.Path('media/last.txt').write_text('last')
 time.sleep(600)" >../run.log 2>&1 &
-node=$!
-wait_until test -e ../written
-stop_node TERM
-pack run .
+  node=$!
+  wait_until is_upload_archived
+  stop_node TERM
+  pack run .
+  pack run-archive ../run-archive
+}
+
+# A backup of an application that embeds a node: the Counter example, after it has counted to at least 3.
+record_library() {
+  cd "$work"
+  dotnet counter/Counter.dll --Graft:DataDirectory counter-data --Graft:Listen "$address" >counter.log 2>&1 &
+  node=$!
+  wait_until grep -q "total 3" counter.log
+  "$graft" backup "$output/counter.backup" -c "$address"
+  stop_node TERM
+}
+
+record_server effects
+record_archive effects
+record_server statements --replication statements
+record_archive statements
+record_server switched --replication statements --archive "$work/switched/archive"
+record_archive switched
+record_run
+record_library

@@ -11,7 +11,7 @@ readonly batch_jobs=(
 )
 # The longest of the other jobs.
 readonly longest_jobs=(
-  packages Graft.EndToEnd.Tests older-release Graft.Server.Tests specification Graft.Console.Tests
+  packages Graft.EndToEnd.Tests Graft.Server.Tests specification Graft.Console.Tests
   Graft.Supervisor.Tests Graft.Data.Tests Graft.Tests Graft.Cli.Tests
 )
 

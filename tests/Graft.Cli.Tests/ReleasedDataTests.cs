@@ -1,9 +1,12 @@
 using System.IO.Compression;
 using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
+using Graft.Storage;
 using Graft.Testing;
+using Graft.Tests;
 
 namespace Graft.Cli.Tests;
 
@@ -22,6 +25,12 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.2.0", true)]
     [InlineData("0.2.0", false)]
+    [InlineData("0.3.0/effects", true)]
+    [InlineData("0.3.0/effects", false)]
+    [InlineData("0.3.0/statements", true)]
+    [InlineData("0.3.0/statements", false)]
+    [InlineData("0.3.0/switched", true)]
+    [InlineData("0.3.0/switched", false)]
     public async Task A_data_directory_opens_with_its_rows_and_accounts(string release, bool keepsDatabaseFiles)
     {
         await ExtractAsync(release, "server");
@@ -54,6 +63,9 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [InlineData("0.2.0")]
+    [InlineData("0.3.0/effects")]
+    [InlineData("0.3.0/statements")]
+    [InlineData("0.3.0/switched")]
     public async Task An_archive_restores_its_base_and_the_writes_after_it(string release)
     {
         string archive = await ExtractAsync(release, "archive");
@@ -68,6 +80,86 @@ public sealed class ReleasedDataTests : IDisposable
         );
         Assert.Equal(await ReadExpectedAsync(release, "archive"), await QueryAsync(People, cluster));
         Assert.Equal("added Niklaus", await QueryAsync("SELECT body FROM notes('niklaus')", cluster));
+    }
+
+    [Theory]
+    [InlineData("0.3.0/effects")]
+    [InlineData("0.3.0/switched")]
+    public async Task A_data_directory_keeps_its_webhook_and_vector_index(string release)
+    {
+        const string Nearest = "SELECT id FROM vector_top_k('places_embedding', vector32('[0.1, 0.9]'), 1)";
+        await ExtractAsync(release, "server");
+
+        await using GraftServer server = await StartAsync("data", PathOf("secret"));
+
+        string[] root = ["-c", $"{server.Address}", "--token-file", PathOf("root.token")];
+        Assert.Equal("2", await QueryAsync(Nearest, root));
+        using var http = new HttpClient { Timeout = HangLimit.Duration };
+        string token = await File.ReadAllTextAsync(PathOf("root.token"), Token);
+        http.DefaultRequestHeaders.Authorization = new("Bearer", token.Trim());
+        string list = await http.GetStringAsync(new Uri($"http://{server.Address}/api/v1/webhooks"), Token);
+        JsonNode webhook = Assert.Single(JsonNode.Parse(list)!["webhooks"]!.AsArray())!;
+        Assert.Equal("audit people paused", $"{webhook["name"]} {webhook["tables"]![0]} {webhook["state"]}");
+    }
+
+    /// <summary>The node's clock is set to the time of the recording, because changes expire.</summary>
+    [Theory]
+    [InlineData("0.3.0/effects")]
+    [InlineData("0.3.0/switched")]
+    public async Task Row_changes_keep_their_positions_and_values(string release)
+    {
+        await ExtractAsync(release, "server");
+        string[] lines = await File.ReadAllLinesAsync(FixtureOf(release, "server-changes.jsonl"), Token);
+        JsonNode[] expected = [.. lines.Select(static line => JsonNode.Parse(line)!)];
+        var recorded = (DateTimeOffset)expected[^1]["time"]!;
+        var seams = new NodeSeams
+        {
+            Disk = new FileDisk(PathOf("data")),
+            Time = new SkewedTime(TimeProvider.System, recorded - TimeProvider.System.GetUtcNow()),
+            Seed = 1,
+            Network = new SocketNetwork(),
+        };
+        await using var machine = new SqliteStateMachine(new SqliteOptions { Directory = PathOf("data/sqlite") });
+        var options = new NodeOptions { DefaultTimeout = HangLimit.Duration };
+        await using GraftNode node = await GraftNode.StartAsync(options, seams, _ => machine, Token);
+        await node.Group().WaitAsync(cancellation: Token);
+
+        RowChange[] changes = await new SqliteDatabase(node.Group(), machine)
+            .ReadChangesAsync(new ChangeStreamOptions { From = 0, Tables = ["people"] }, Token)
+            .Take(expected.Length)
+            .ToArrayAsync(Token);
+
+        Assert.Equal(
+            expected.Select(static item =>
+                $"{item["op"]} {item["position"]} {item["before"]?["drawn"]} {item["after"]?["drawn"]}"
+            ),
+            changes.Select(static item => $"{item.Kind} {item.Position} {item.Before?[2]} {item.After?[2]}"),
+            StringComparer.OrdinalIgnoreCase
+        );
+    }
+
+    [Theory]
+    [InlineData("0.3.0")]
+    public async Task An_archive_of_graft_run_restores_its_databases_and_files(string release)
+    {
+        string archive = await ExtractAsync(release, "run-archive");
+
+        await new TestTerminal().ExpectAsync(0, "restore", archive, "--to", PathOf("site"));
+
+        Assert.Equal(
+            string.Concat(Enumerable.Repeat("photo", 2000)),
+            await File.ReadAllTextAsync(PathOf("site/media/photos/first.txt"), Token)
+        );
+        Assert.All(["site/shop.db", "site/blog.db"], name =>
+        {
+            using SqliteConnection database = SqliteConnection.Open(
+                SqliteLibrary.Load(null),
+                PathOf(name),
+                OpenFlags.ReadWrite | OpenFlags.NoMutex,
+                vfs: null
+            );
+            Assert.Equal("16 160", database.Scalar("SELECT count(*) || ' ' || sum(id) FROM visits"));
+        });
     }
 
     private static string FixtureOf(string release, string name) =>

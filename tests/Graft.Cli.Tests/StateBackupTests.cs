@@ -1,5 +1,7 @@
+using System.Text;
 using Graft.Network;
 using Graft.Server;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -53,6 +55,20 @@ public sealed class StateBackupTests : IDisposable
         Assert.Contains("--to DIRECTORY", online.Talk, StringComparison.Ordinal);
         Assert.Contains($"\"newCluster\":\"{again.Cluster}\"", json.Out, StringComparison.Ordinal);
         Assert.True(state.Bytes.AsSpan().SequenceEqual(restored.Bytes));
+    }
+
+    /// <summary>The fixture is a backup of the Counter example, whose snapshot is its total in JSON.</summary>
+    [Theory]
+    [InlineData("0.3.0", "3")]
+    public async Task A_backup_of_a_released_version_is_restored(string release, string total)
+    {
+        var restored = new Blob();
+
+        GraftBackup.Restore(Path.Join(SourceTree.Root, "tests", "Releases", release, "counter.backup"), PathOf("new"));
+        await using GraftNode node = await GraftNode.StartAsync(OptionsOf("new"), () => restored, Cancellation);
+        await node.Group().WaitAsync(cancellation: Cancellation);
+
+        Assert.Equal(total, Encoding.UTF8.GetString(restored.Bytes!));
     }
 
     [Fact]

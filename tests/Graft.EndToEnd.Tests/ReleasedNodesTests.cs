@@ -17,7 +17,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 {
     private const string SqliteTests = "Graft.Sqlite.Tests";
     private const string Reader = $"tests/{SqliteTests}/Releases/DecidedCommands.cs";
-    private const int NewestRules = 4;
+    private const int NewestRules = 5;
 
     private readonly GraftNodes _nodes = new(BuiltPackages.BuildAllowance);
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
@@ -58,9 +58,13 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         Assert.True(differences.Length == 0, string.Join('\n', differences.Take(20)));
     }
 
-    [Fact]
-    public async Task A_cluster_is_upgraded_node_by_node_under_load_and_all_nodes_have_the_same_rows()
+    /// <summary>Releases before 0.3.0 ignore the replication mode, and always replicate statements.</summary>
+    [Theory]
+    [InlineData("effects")]
+    [InlineData("statements")]
+    public async Task A_cluster_is_upgraded_node_by_node_under_load_and_all_nodes_have_the_same_rows(string mode)
     {
+        _nodes.Environment = [("GRAFT_REPLICATION", mode)];
         ReleasedSources released = await FindReleasedAsync();
         _nodes.Program = await released.BuildAsync("src/Graft.Cli", _nodes.Bound);
         await _nodes.StartAsync(3);
@@ -156,6 +160,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             _nodes.Bound,
             $"{variable}={value}",
             $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
+            "GRAFT_TEST_REPLICATION=statements",
             "dotnet",
             program,
             "--filter-class",

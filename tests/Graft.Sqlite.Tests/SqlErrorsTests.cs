@@ -21,6 +21,7 @@ public sealed class SqlErrorsTests
     [InlineData(1, "ff886bcce3f175a5")]
     [InlineData(2, "e51f142d8b8089f2")]
     [InlineData(3, "e51f142d8b8089f2")]
+    [InlineData(4, "e29700b13347275d")]
     public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
     {
         SqlErrors errors = SqlErrors.For(SqlRules.All[set - 1]);
@@ -30,13 +31,42 @@ public sealed class SqlErrorsTests
                 errors.ResultConflict(2, 2),
                 errors.OverBudget(SqlRequest.StepBudgetMax),
                 ReleasedSqlErrors.NoEngineYet,
-            ])
-            .Order(StringComparer.Ordinal);
+            ]);
 
-        Assert.Equal(
-            hash,
-            Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', texts))))[..16]
-        );
+        Assert.Equal(hash, HashOf(texts));
+    }
+
+    /// <summary>Statement replication can produce these messages, which have had only one wording.</summary>
+    [Fact]
+    public void The_messages_that_rule_set_4_added_never_change()
+    {
+        AccountList accounts = AccountList.Empty with
+        {
+            Accounts = AccountList.Empty.Accounts.Add("ada", new Account("ada", AccountRights.None, null)),
+            Tokens = AccountList.Empty.Tokens.Add("valid", new AccountToken("valid", "ada", "", null, null)),
+        };
+        byte[] write = SqlWire.Encode(TestDatabase.Request("SELECT 1"));
+        var sender = new CommandSender(SenderKind.Token, "ada", "valid", HasFullAccess: true);
+
+        string?[] texts =
+        [
+            SqlErrors.ExpansionTooLarge,
+            SqlErrors.GeneratedColumnsTooDeep,
+            SqlErrors.NoExecutor,
+            SqlErrors.RegexpMemory,
+            SqlErrors.AlterColumnNeedsEffects,
+            SqlErrors.PragmaNeedsEffects("<0>"),
+            SqlErrors.UncheckableSchema("<0>"),
+            CommandSender.Anonymous.Authorize(accounts, write),
+            (sender with { User = "grace" }).Authorize(accounts, write),
+            (sender with { CredentialId = "revoked" }).Authorize(accounts, write),
+            (sender with { Kind = SenderKind.Password }).Authorize(accounts, write),
+            sender.Authorize(accounts, write),
+            sender.Authorize(accounts, SqlWire.Encode(new AccountChange.Remove(0, "ada"))),
+        ];
+
+        Assert.Equal(texts.Length, texts.OfType<string>().Distinct().Count());
+        Assert.Equal("c7cb6a2c707053bb", HashOf(texts));
     }
 
     [Theory]
@@ -78,6 +108,11 @@ public sealed class SqlErrorsTests
         Assert.Contains("incomplete (1 of 2 bytes", SqlErrors.Standard.UploadMismatch(1, 2), StringComparison.Ordinal);
         Assert.Contains("SHA-256", SqlErrors.Standard.UploadMismatch(2, 2), StringComparison.Ordinal);
     }
+
+    private static string HashOf(IEnumerable<string?> texts) =>
+        Convert.ToHexStringLower(
+            SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', texts.Order(StringComparer.Ordinal))))
+        )[..16];
 
     private static object? Argument(ParameterInfo parameter) =>
         parameter.ParameterType == typeof(string) ? $"<{parameter.Position}>"

@@ -22,7 +22,7 @@ internal sealed record ChaosOptions
           --released COMMIT  with --layer start: build that commit, start its nodes, and upgrade and downgrade them one
                              at a time. The run lasts until the last node runs the current version
           --replication MODE with --layer start: what the cluster replicates (default: as in graft start). With
-                             --released, effects ends the upgrade with the switch, under load and faults
+                             --released, effects starts with statements and switches after the upgrade
           --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --gigabytes N      compare a database of this size with one a tenth as large. Fails if a measurement grows

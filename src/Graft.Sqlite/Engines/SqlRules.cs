@@ -110,12 +110,30 @@ internal sealed record SqlRules
         ReadsAsSqlite = true,
     };
 
-    /// <summary>The rule set of version 0.3.0. This set is unreleased and can still change.</summary>
+    /// <summary>The rule set of version 0.3.0.</summary>
     internal static readonly SqlRules Fourth = Third with
     {
         Number = 4,
         AuthorizesSenders = true,
-        ReleasedAs = null,
+        ReleasedAs =
+            "SqlRules { Number = 4, AcceptsForeignKeysOn = True, AuthorizesSenders = True, "
+            + "AddsVirtualTables = True, AgreesOnTimeZone = True, ChargesForLongTokens = True, "
+            + "ChecksLongTexts = True, ComparesBrokenRows = True, ComparesIndexes = True, "
+            + "ComparesInsertedColumns = True, ChecksAddedColumns = True, BoundsCollectedTexts = True, "
+            + "BoundsEstimates = True, BoundsTriggerMemory = True, MatchesShadowTablesByModule = True, "
+            + "RejectsKeysToOwnTables = True, QualifiesPragmaFunctions = True, LoadsUncheckableIndexes = True, "
+            + "GuardsShadowTables = True, ChecksColumnCalls = True, DropsStatistics = True, "
+            + "DropsWithoutCascade = True, ExpectsRowCounts = True, FollowsClock = True, FunctionArgumentsMax = 1000, "
+            + "HasDecimals = True, HasLocalTime = True, HidesConditions = True, HasOwnSubstring = True, "
+            + "HidesOwnTables = True, JudgesKeysByStatement = True, JudgesOpenedTables = True, "
+            + "KeepsLongPieces = True, KeepsLevels = True, KeepsLocalesInIndexes = True, KeepsRowIds = True, "
+            + "LeavesOutStatistics = True, LeavesUnopenedIndexes = True, MarksSubtypes = True, ReadsAsSqlite = True, "
+            + "MergesByCommand = True, PreparesTwice = True, ReadsVirtualTables = True, RestrictsLocales = True, "
+            + "ReportsFailedCommits = True, ResetsEstimatesOnRollback = True, HasStandardErrors = True, "
+            + "SqlBytesMax = 67108864, StepsOfUpkeep = 32, SwitchesForeignKeys = True, TakesCounters = True, "
+            + "SwitchesRecursiveTriggers = True, TakesParts = True, TakesSettings = True, TakesTransactions = True, "
+            + "TellsJournal = True, TellsResults = True, TrustsSchema = True, UndoesWholeStatements = True, "
+            + "ValueLevelMax = 7, AllowsEffects = True }",
         AcceptsForeignKeysOn = true,
         DropsWithoutCascade = true,
         AllowsEffects = true,
@@ -134,8 +152,11 @@ internal sealed record SqlRules
         ReportsFailedCommits = true,
     };
 
+    /// <summary>The rule set of version 0.4.0. This set is unreleased and can still change.</summary>
+    internal static readonly SqlRules Fifth = Fourth with { Number = 5, ReleasedAs = null };
+
     /// <summary>All rule sets in this build, oldest first.</summary>
-    internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth];
+    internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth];
 
     /// <summary>The set that a new cluster starts with, and that an existing cluster upgrades to.</summary>
     internal static SqlRules Newest => All[^1];

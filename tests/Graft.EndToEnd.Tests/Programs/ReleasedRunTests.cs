@@ -11,12 +11,13 @@ public sealed class ReleasedRunTests
     private const string Done = "The application has read both databases";
 
     private const string Application = $"""
-        import sqlite3, time
+        import glob, sqlite3, time
         for name in ('shop', 'blog'):
             db = sqlite3.connect(name + '.db', isolation_level=None)
             db.execute("INSERT INTO visits VALUES (100, ? || 100)", (name * 100,))
             print(name, *db.execute("SELECT count(*), sum(id) FROM visits WHERE page = ? || id", (name * 100,)),
                   *db.execute('PRAGMA integrity_check'), flush=True)
+        print('uploads', [len(open(path).read()) for path in sorted(glob.glob('media/**/*.*', recursive=True))])
         print('{Done}', flush=True)
         time.sleep(600)
         """;
@@ -25,7 +26,9 @@ public sealed class ReleasedRunTests
     [Theory]
     [InlineData("0.2.0", true)]
     [InlineData("0.2.0", false)]
-    public async Task The_application_finds_its_rows_and_can_write(string release, bool keepsDatabaseFiles)
+    [InlineData("0.3.0", true)]
+    [InlineData("0.3.0", false)]
+    public async Task The_application_finds_its_rows_and_can_write(string release, bool keepsFiles)
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == Architecture.X64,
@@ -38,7 +41,14 @@ public sealed class ReleasedRunTests
             directory.Root,
             directory.Bound
         );
-        Array.ForEach(keepsDatabaseFiles ? [] : Directory.GetFiles(directory.Root, "*.db*"), File.Delete);
+        Array.ForEach(keepsFiles ? [] : Directory.GetFiles(directory.Root, "*.db*"), File.Delete);
+        bool hasUploads = Directory.Exists(directory.PathOf("media"));
+        if (hasUploads && !keepsFiles)
+        {
+            Directory.Delete(directory.PathOf("media"), recursive: true);
+        }
+
+        string[] files = hasUploads ? ["--files", "media"] : [];
         string node = $"{PageSession.FindPort()}";
         await using var machine = new ProgramMachine(
             directory.Root,
@@ -53,6 +63,7 @@ public sealed class ReleasedRunTests
                 "shop.db",
                 "--database",
                 "blog.db",
+                .. files,
                 "--",
                 "python3",
                 "-c",
@@ -70,5 +81,6 @@ public sealed class ReleasedRunTests
         // The fixture has the rows 1 to 20 without every fifth one, and the application has added row 100.
         Assert.Contains("shop (17, 260) ('ok',)", machine.Said, StringComparison.Ordinal);
         Assert.Contains("blog (17, 260) ('ok',)", machine.Said, StringComparison.Ordinal);
+        Assert.Contains(hasUploads ? "uploads [4, 10000]" : "uploads []", machine.Said, StringComparison.Ordinal);
     }
 }

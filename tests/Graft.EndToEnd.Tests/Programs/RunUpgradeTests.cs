@@ -2,17 +2,19 @@ using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
-/// <summary>Upgrades three machines that run an application from release 0.2.0, one at a time.</summary>
+/// <summary>Upgrades three machines that run an application from a released version, one at a time.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
 public sealed class RunUpgradeTests : IAsyncDisposable
 {
-    private const string Release = "782ee02e";
-    private const string Lost = "confirmed rows are missing";
+    // Release 0.2.0, whose databases the upgrade converts to another storage format.
+    private const string BeforeTrees = "782ee02e";
+    private const string Lost = "confirmed rows or uploads are missing";
 
-    // Inserts consecutive rows, and appends one byte to a file outside the machines for each confirmed commit.
+    // Inserts consecutive rows, and appends one byte to a file outside the machines for each confirmed commit. With
+    // a directory as its argument, it stores an upload there before each row.
     private const string Application = $"""
-        import os, sqlite3, time
+        import os, pathlib, sqlite3, sys, time
         db = sqlite3.connect('app.db', isolation_level=None)
         db.execute('PRAGMA journal_mode=WAL')
         db.execute('CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, text)')
@@ -20,15 +22,24 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         rows, = db.execute('SELECT count(*) FROM t').fetchone()
         if rows < os.path.getsize('../confirmed') or db.execute('PRAGMA integrity_check').fetchone() != ('ok',):
             open('../lost', 'w').close()
+        directories = [pathlib.Path(name) for name in sys.argv[1:]]
+        for upload in (directory / str(row) for directory in directories for row in range(rows)):
+            if not upload.exists() or upload.read_text() != upload.name * 1000:
+                open('../lost', 'w').close()
         while True:
+            for directory in directories:
+                directory.mkdir(exist_ok=True)
+                (directory / str(rows)).write_text(str(rows) * 1000)
+            rows += 1
             db.execute('INSERT INTO t(text) VALUES (hex(randomblob(500)))')
             confirmed.write(b'.')
             time.sleep(0.05)
         """;
 
-    private readonly GraftNodes _directory = new();
+    private readonly GraftNodes _directory = new(BuiltPackages.BuildAllowance);
     private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
     private readonly ProgramMachine?[] _machines = new ProgramMachine?[3];
+    private string[] _uploads = [];
 
     private long Confirmed => new FileInfo(_directory.PathOf("confirmed")) is { Exists: true } file ? file.Length : 0;
 
@@ -48,7 +59,7 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
         string old = Environment.GetEnvironmentVariable("GRAFT_RELEASED_PROGRAM")
-            ?? await (await ReleasedSources.OfAsync(Release, _directory.Bound)).BuildAsync(
+            ?? await (await ReleasedSources.OfAsync(BeforeTrees, _directory.Bound)).BuildAsync(
                 "src/Graft.Cli",
                 _directory.Bound
             );
@@ -74,6 +85,38 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
     }
 
+    [Fact]
+    public async Task No_commit_or_upload_is_lost_in_an_upgrade_from_the_latest_release()
+    {
+        Prerequisite.RequireLinuxX64();
+        Prerequisite.RequireProgram("python3");
+        ReleasedSources released = await ReleasedSources.OfAsync(Settings.ReleasedCommit, _directory.Bound);
+        string old = await released.BuildAsync("src/Graft.Cli", _directory.Bound);
+        string current = GraftCommand.Program;
+        _uploads = ["media"];
+        Array.ForEach([0, 1, 2], at => Start(at, old));
+        await UntilAsync(() => Confirmed > 0);
+
+        // The last three steps kill every machine, so the application checks the data again after the upgrade.
+        (int, string)[] steps =
+        [
+            (0, current),
+            (1, current),
+            (0, old),
+            (2, current),
+            (0, current),
+            (1, current),
+            (2, current),
+            (0, current),
+        ];
+        foreach ((int at, string program) in steps)
+        {
+            await ReplaceAsync(at, program);
+        }
+
+        Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
+    }
+
     private bool HasSwitched(int at) =>
         _directory.PathOf($"machine{at}/data/pages/g2") is var replica
         && File.Exists(Path.Join(replica, "store", "control"))
@@ -91,10 +134,11 @@ public sealed class RunUpgradeTests : IAsyncDisposable
             "data",
             "--database",
             "app.db",
+            .. _uploads.SelectMany(static directory => new[] { "--files", directory }),
         ];
         var machine = new ProgramMachine(
             Directory.CreateDirectory(_directory.PathOf($"machine{at}")).FullName,
-            [.. arguments, "--", "python3", "-c", Application]
+            [.. arguments, "--", "python3", "-c", Application, .. _uploads]
         )
         {
             Program = program,

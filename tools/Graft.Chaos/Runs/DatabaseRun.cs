@@ -70,6 +70,12 @@ internal sealed class DatabaseRun : LayerRun
             }
         }
 
+        // Not as a flag, which releases before 0.3.0 reject.
+        foreach (Machine machine in _released is not null && Options.Replication is not null ? Machines : [])
+        {
+            machine.Environment["GRAFT_REPLICATION"] = "statements";
+        }
+
         Console.WriteLine(_hasLogins ? "  with authentication and TLS" : "  without authentication or TLS");
         ClusterCommands commands = Commands;
         _faults = new DatabaseFaults(
