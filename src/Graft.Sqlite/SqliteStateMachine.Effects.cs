@@ -47,9 +47,8 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// </summary>
     internal bool CreatesWithEffects =>
         _services.Options.Replication == ReplicationMode.Effects
-        && MixedClusterSize == 0
         && _services.Alarm is not null
-        && EngineConfig.Engines.Own.Rules.AllowsEffects;
+        && FirstRules.AllowsEffects;
 
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
@@ -60,7 +59,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>Encodes the command that switches to effects replication, and agrees on an engine if needed.</summary>
     /// <param name="onlyIfNew">Whether the leader must reject the command for a database that already exists.</param>
     internal byte[] SwitchCommand(bool onlyIfNew) =>
-        SqlCommandCodec.EncodeSwitch(EngineConfig.Engines.Own.Fingerprint, onlyIfNew);
+        SqlCommandCodec.EncodeSwitch((onlyIfNew ? FirstEngine : EngineConfig.Engines.Own).Fingerprint, onlyIfNew);
 
     void IExecutingStateMachine.Attach(Action<string> alarm, Action<Exception> halt) =>
         (_services.Alarm, _services.Halt) = (alarm, halt);

@@ -63,18 +63,22 @@ public sealed partial class SqliteStateMachine
     internal Fingerprint? InForce => EngineConfig.InForce;
 
     /// <summary>
-    /// The expected number of members, if this node has just bootstrapped a cluster and some of them run a release
-    /// before 0.3.0; otherwise zero. The database then starts like one of release 0.2.0, and is upgraded as usual.
+    /// Set if this node has just bootstrapped a cluster with nodes of an older release. The database then starts with
+    /// that release's rule set, and is upgraded as usual.
     /// </summary>
-    internal int MixedClusterSize { get; set; }
+    internal MixedCluster? MixedCluster { get; set; }
+
+    private SqlRules FirstRules =>
+        MixedCluster is { } mixed ? SqlRules.All[mixed.Format - 1] : EngineConfig.Engines.Own.Rules;
 
     private Engine FirstEngine =>
-        EngineConfig.Engines.Own is var own && MixedClusterSize > 0
-            ? new Engine(own.Library, own.ForeignKeys, SqlRules.Third)
+        EngineConfig.Engines.Own is var own && MixedCluster is not null
+            ? new Engine(own.Library, own.ForeignKeys, FirstRules)
             : own;
 
     // Until the older nodes have joined, all members support the newest rules, which those nodes couldn't apply.
-    private bool HaveAllJoined(Membership members) => _haveAllJoined |= members.Members.Length >= MixedClusterSize;
+    private bool HaveAllJoined(Membership members) =>
+        _haveAllJoined |= members.Members.Length >= (MixedCluster?.Size ?? 0);
 
     /// <summary>
     /// Returns the next command that this node must propose for the configured engine or time zone; null if there is

@@ -157,7 +157,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             WaitForAccounts = accounts.WaitAsync,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.IsPastAgreement,
-            SetMixedClusterSize = size => machine.MixedClusterSize = size,
+            SetMixedCluster = mixed => machine.MixedCluster = mixed,
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
@@ -324,7 +324,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         first?.End();
-        seams.SetMixedClusterSize(_bootstrap?.MixedClusterSize ?? 0);
+        seams.SetMixedCluster(_bootstrap?.MixedCluster);
         _archive?.Begin(_node);
 
         // By now this process has exclusive use of the directory.
@@ -407,6 +407,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Address = Address,
             Join = [.. node.Join],
             ShouldBootstrap = node.Found,
+            Format = (byte)SqlRules.Newest.Number,
             LogProgress = text => Write(Log.WaitsForStartup, text),
         };
         Volatile.Write(ref _bootstrap, coordinator);

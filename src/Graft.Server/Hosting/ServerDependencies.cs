@@ -29,10 +29,10 @@ internal sealed record ServerDependencies
     internal Func<bool> HasAgreed { get; init; } = static () => true;
 
     /// <summary>
-    /// Receives <see cref="BootstrapCoordinator.MixedClusterSize"/> before <see cref="Database"/> is called, because
+    /// Receives <see cref="BootstrapCoordinator.MixedCluster"/> before <see cref="Database"/> is called, because
     /// the database's first request proposes the engine and the replication mode.
     /// </summary>
-    internal Action<int> SetMixedClusterSize { get; init; } = static _ => { };
+    internal Action<MixedCluster?> SetMixedCluster { get; init; } = static _ => { };
 
     /// <summary>Whether a command switches to another SQLite library, so the archive needs a base snapshot.</summary>
     internal Func<ReadOnlyMemory<byte>, bool> ChangesLibrary { get; init; } = static _ => false;

@@ -21,6 +21,10 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     // cluster.
     private const int DiscoveredMax = 8;
 
+    // The formats of release 0.3.0, whose response to CheckSwitch is empty, and of 0.2.0, which fails that call.
+    private const byte UnreportedFormat = 4;
+    private const byte FormatBeforeEffects = 3;
+
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
@@ -82,10 +86,12 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     internal bool IsOver { get; private set; } = true;
 
     /// <summary>
-    /// The number of waiting nodes, including this one, if this node has decided to bootstrap a cluster and some of
-    /// them run a release before 0.3.0; otherwise zero.
+    /// The newest format of replicated data that this node supports. The SQLite server reports its newest rule set.
     /// </summary>
-    internal int MixedClusterSize { get; private set; }
+    internal byte Format { private get; init; } = UnreportedFormat;
+
+    /// <summary>Set if this node has decided to bootstrap a cluster, and a waiting node has an older format.</summary>
+    internal MixedCluster? MixedCluster { get; private set; }
 
     /// <summary>Waits indefinitely for a decision.</summary>
     /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
@@ -167,7 +173,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         if (wasBootstrapping && hasAll && shortage.Length == 0 && rivals.Length == 0 && HasProbedAll(addresses))
         {
             HashSet<ulong> waiting = [InstanceId, .. found.Select(static each => each.Waiting!.Value.Life)];
-            MixedClusterSize = Array.Exists(found, static each => each.IsOlder) ? waiting.Count : 0;
+            byte oldest = found.Select(static each => each.Format).Append(Format).Min();
+            MixedCluster = oldest < Format ? new MixedCluster(waiting.Count, oldest) : null;
             return (null, true);
         }
 
@@ -303,10 +310,14 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 ProbeTimeout,
                 cancellation
             );
+            byte format =
+                check.Status == CallStatus.Failed ? FormatBeforeEffects
+                : check.Body.Span is [> UnreportedFormat and var reported, ..] ? reported
+                : UnreportedFormat;
 
             // After any other status, such as Overloaded, the peer's release is still unknown.
             return isWaiting && (check.Status is ReplyStatus.Done or CallStatus.Failed)
-                ? new PeerProbeResult(address) { Waiting = waiting, IsOlder = check.Status == CallStatus.Failed }
+                ? new PeerProbeResult(address) { Waiting = waiting, Format = format }
                 : new PeerProbeResult(address)
                 {
                     Trouble = $"{address} sent an invalid response to the bootstrap probe.",
@@ -402,10 +413,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
 
     ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation)
     {
-        // Releases without effects replication fail this call.
         if (request.Method == CallMethod.CheckSwitch)
         {
-            return new(new CallReply(ReplyStatus.Done, default));
+            return new(new CallReply(ReplyStatus.Done, new[] { Format }));
         }
 
         if (request.Method != CallMethod.Wait || !WaitingCall.TryRead(request.Body.Span, out WaitingCall call))

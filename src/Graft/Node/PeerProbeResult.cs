@@ -19,8 +19,8 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// <summary>Whether the peer rejected the probe for a reason that a retry won't fix.</summary>
     internal bool IsRejected { get; init; }
 
-    /// <summary>Whether the peer has no data, and runs a release without effects replication.</summary>
-    internal bool IsOlder { get; init; }
+    /// <summary>The <see cref="BootstrapCoordinator.Format"/> of a peer that has no data.</summary>
+    internal byte Format { get; init; }
 
     /// <summary>The peer's cluster, or zero if unknown.</summary>
     internal ClusterId Cluster { get; init; }

@@ -5,17 +5,20 @@ using Graft.Tests.Support;
 
 namespace Graft.Server.Tests;
 
-/// <summary>Tests that a bootstrapping node detects waiting peers of a release without effects replication.</summary>
+/// <summary>Tests that a bootstrapping node detects waiting peers of an older release.</summary>
 public sealed class OlderPeerTests
 {
     [Theory]
-    [InlineData(ReplyStatus.Done, 0)]
-    [InlineData(CallStatus.Failed, 2)]
-    public void A_peer_that_is_too_busy_to_report_its_release_is_probed_again(ushort status, int size) =>
+    [InlineData(ReplyStatus.Done, "07", 0)]
+    [InlineData(ReplyStatus.Done, "06", 0)]
+    [InlineData(ReplyStatus.Done, "05", 5)]
+    [InlineData(ReplyStatus.Done, "", 4)]
+    [InlineData(CallStatus.Failed, "", 3)]
+    public void A_peer_that_is_too_busy_to_report_its_release_is_probed_again(ushort status, string body, int format) =>
         WorldContext.Run(1, async world =>
         {
             var network = new MemoryNetwork();
-            var peer = new WaitingPeer(status) { OverloadedReplies = 5 };
+            var peer = new WaitingPeer(status, Convert.FromHexString(body)) { OverloadedReplies = 5 };
             await using Endpoint endpoint = await peer.ListenAsync(network.At("b"), new("b", 1), world.Time);
             var coordinator = new BootstrapCoordinator(
                 network.At("a"),
@@ -28,17 +31,21 @@ public sealed class OlderPeerTests
                 Join = [new("b", 1)],
                 ShouldBootstrap = true,
                 InstanceId = 1,
+                Format = 6,
             };
 
             Assert.Null(await coordinator.WaitAsync(TestContext.Current.CancellationToken));
 
-            Assert.Equal((0, size), (peer.OverloadedReplies, coordinator.MixedClusterSize));
+            Assert.Equal(0, peer.OverloadedReplies);
+            Assert.Equal(format == 0 ? null : new MixedCluster(2, format), coordinator.MixedCluster);
         });
 
-    [Fact]
-    public async Task The_database_knows_of_older_peers_before_its_first_request()
+    [Theory]
+    [InlineData(ReplyStatus.Done)]
+    [InlineData(CallStatus.Failed)]
+    public async Task The_database_knows_of_older_peers_before_its_first_request(ushort status)
     {
-        await using Endpoint peer = await new WaitingPeer(CallStatus.Failed).ListenAsync(
+        await using Endpoint peer = await new WaitingPeer(status, []).ListenAsync(
             new SocketNetwork(),
             new NodeAddress("127.0.0.1", 0),
             TimeProvider.System
@@ -54,7 +61,7 @@ public sealed class OlderPeerTests
             change: seams =>
                 seams with
                 {
-                    SetMixedClusterSize = value => size = value,
+                    SetMixedCluster = mixed => size = mixed?.Size ?? 0,
                     Database = group =>
                     {
                         sizeAtCreation = size;
@@ -67,7 +74,7 @@ public sealed class OlderPeerTests
     }
 
     /// <summary>A node without data, which responds to the check for effects replication with a given status.</summary>
-    private sealed class WaitingPeer(ushort status) : IEndpointHost
+    private sealed class WaitingPeer(ushort status, byte[] body) : IEndpointHost
     {
         /// <summary>The number of checks that are still to be rejected as overloaded.</summary>
         internal int OverloadedReplies { get; set; }
@@ -101,7 +108,7 @@ public sealed class OlderPeerTests
 
             bool isOverloaded = OverloadedReplies > 0;
             OverloadedReplies -= isOverloaded ? 1 : 0;
-            return new(new CallReply(isOverloaded ? CallStatus.Overloaded : status, default));
+            return new(new CallReply(isOverloaded ? CallStatus.Overloaded : status, body));
         }
 
         void IEndpointHost.Received(PeerMessage message) => message.Release();

@@ -208,14 +208,18 @@ public sealed class EffectsClusterTests
             Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
         });
 
-    [Fact]
-    public void A_cluster_that_is_bootstrapped_with_an_older_node_starts_like_release_0_2_0() =>
-        Play(ReplicationMode.Effects, static async cluster =>
+    [Theory]
+    [InlineData(3, ReplicationMode.Statements)]
+    [InlineData(4, ReplicationMode.Effects)]
+    public void A_cluster_that_is_bootstrapped_with_an_older_node_starts_like_its_release(
+        int set,
+        ReplicationMode mode
+    ) => Play(ReplicationMode.Effects, async cluster =>
         {
-            cluster.Change = static (name, options) => name == "b" ? options with { Rules = SqlRules.Third } : options;
+            cluster.Change = (name, options) => name == "b" ? options with { Rules = SqlRules.All[set - 1] } : options;
             await cluster.World.StartAsync("a");
             SqliteDatabase founder = cluster["a"];
-            founder.Machine.MixedClusterSize = 2;
+            founder.Machine.MixedCluster = new MixedCluster(2, set);
             await cluster.WriteAsync("a", Create);
             await founder.Group.WriteAsync(NextProposal(), cancellation: None);
             await cluster.ReadAsync("a", Count);
@@ -225,10 +229,7 @@ public sealed class EffectsClusterTests
             await cluster.WriteAsync("b", Insert);
 
             Assert.Equal("1", await cluster.ReadAsync("b", Count));
-            Assert.Equal(
-                (ReplicationMode.Statements, 3),
-                (founder.Machine.Replication, founder.Machine.SqlRulesVersion)
-            );
+            Assert.Equal((mode, set), (founder.Machine.Replication, founder.Machine.SqlRulesVersion));
 
             byte[]? NextProposal() => founder.Machine.NextProposal(founder.Group.Members, isLeader: true);
         });
