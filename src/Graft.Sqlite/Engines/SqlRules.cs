@@ -153,7 +153,7 @@ internal sealed record SqlRules
     };
 
     /// <summary>The rule set of version 0.4.0. This set is unreleased and can still change.</summary>
-    internal static readonly SqlRules Fifth = Fourth with { Number = 5, ReleasedAs = null };
+    internal static readonly SqlRules Fifth = Fourth with { Number = 5, ReleasedAs = null, ExtendsRowChanges = true };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
     internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth];
@@ -532,6 +532,9 @@ internal sealed record SqlRules
 
     /// <summary>Whether the cluster may switch to effects replication, which all members then support.</summary>
     public bool AllowsEffects { get; init; }
+
+    /// <summary>Row changes describe renames in full, and webhooks can have size limits and copies of rows.</summary>
+    public bool ExtendsRowChanges { get; init; }
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
