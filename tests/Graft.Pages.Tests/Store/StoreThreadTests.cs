@@ -52,8 +52,8 @@ public sealed class StoreThreadTests
 
         // Without further calls, the store's thread catches up.
         store.BeginFlush();
-        Assert.True(SpinWait.SpinUntil(() => store.Durable.Value == version, HangLimit.Duration));
-        Assert.True(SpinWait.SpinUntil(() => store.Sizes.JournalBytes < 30 * PageSize, HangLimit.Duration));
+        Poll.Until(() => store.Durable.Value == version);
+        Poll.Until(() => store.Sizes.JournalBytes < 30 * PageSize);
         Assert.Null(store.Failure);
 
         Task ReadUntilDoneAsync(PinKind kind) =>

@@ -40,7 +40,7 @@ public sealed class BorrowedThreadTests : IDisposable
         Assert.False(writer.TryWrite());
         _disk.Open();
         Assert.True(bringer.Join(Patience));
-        Assert.True(SpinWait.SpinUntil(() => _told.Threads.Count == 2, Patience));
+        Poll.Until(() => _told.Threads.Count == 2);
         int[] threads = [.. _told.Threads];
         Assert.Equal(bringer.ManagedThreadId, threads[0]);
         Assert.DoesNotContain(threads[1], new[] { bringer.ManagedThreadId, Environment.CurrentManagedThreadId });
@@ -54,12 +54,12 @@ public sealed class BorrowedThreadTests : IDisposable
         for (ulong index = 1; index <= 3; index++)
         {
             // Check in this order: the writer has marked the last batch, and is idle again.
-            Assert.True(SpinWait.SpinUntil(() => !log.WantsMark && writer.IsIdle, Patience));
+            Poll.Until(() => !log.WantsMark && writer.IsIdle);
             writer.Enqueue(Write(index), _told);
             Assert.True(writer.TryWrite());
         }
 
-        Assert.True(SpinWait.SpinUntil(() => !log.WantsMark, Patience));
+        Poll.Until(() => !log.WantsMark);
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class BorrowedThreadTests : IDisposable
             writer.Dispose();
             toldBefore = _told.Threads.Count;
         });
-        Assert.True(SpinWait.SpinUntil(() => stopping.ThreadState.HasFlag(ThreadState.WaitSleepJoin), Patience));
+        Poll.Until(() => stopping.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
 
         _disk.Open();
 
@@ -89,7 +89,7 @@ public sealed class BorrowedThreadTests : IDisposable
     private LogWriter StartWithoutMarks()
     {
         var writer = new LogWriter(Open(_disk), new LogWriterOptions { IdleMark = TimeSpan.FromHours(1) });
-        Assert.True(SpinWait.SpinUntil(() => writer.IsIdle, Patience));
+        Poll.Until(() => writer.IsIdle);
         return writer;
     }
 
