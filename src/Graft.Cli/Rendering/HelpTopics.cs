@@ -21,6 +21,7 @@ internal static partial class HelpTopics
         ["settings"] = "environment",
         ["move-a-cluster"] = "replace-a-machine",
         ["when-not"] = "compare",
+        ["same-everywhere"] = "replication-modes",
     };
 
     // These pages of the library guide were released as topics without the prefix.
