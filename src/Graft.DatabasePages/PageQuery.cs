@@ -20,7 +20,7 @@ internal static class PageQuery
         if (query.IsEmpty)
         {
             using var writer = new BinaryWriter(response);
-            JournalHead.WriteCatalog(writer, image.View.Run, databases);
+            CatalogCodec.Write(writer, image.View.Run, databases);
             return response.ToArray();
         }
 

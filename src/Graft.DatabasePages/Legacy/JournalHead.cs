@@ -39,7 +39,7 @@ internal sealed record JournalHead(
         writer.Write(Before.Length);
         writer.Write(Before.Checksum);
         writer.Write(IsContinued);
-        WriteCatalog(writer, Run, Databases);
+        CatalogCodec.Write(writer, Run, Databases);
         WriteRows(writer, Rows);
         return bytes.ToArray();
     }
@@ -51,42 +51,8 @@ internal sealed record JournalHead(
         var applied = new EntryId(new Term(reader.ReadUInt64()), new LogIndex(reader.ReadUInt64()));
         (ulong, long, uint) before = (reader.ReadUInt64(), reader.ReadInt64(), reader.ReadUInt32());
         bool isContinued = reader.ReadBoolean();
-        (LastRun run, List<PageDatabase> databases) = ReadCatalog(reader);
+        (LastRun run, List<PageDatabase> databases) = CatalogCodec.Read(reader);
         return new JournalHead(generation, applied, run, databases, ReadRows(reader), before, isContinued);
-    }
-
-    internal static void WriteCatalog(BinaryWriter writer, LastRun run, IReadOnlyCollection<PageDatabase> databases)
-    {
-        writer.Write(run.Number);
-        writer.Write(run.IsUnderWay);
-        writer.Write(databases.Count);
-        foreach (PageDatabase database in databases)
-        {
-            writer.Write(database.Name);
-            writer.Write(database.Id);
-            writer.Write(database.PageSize);
-            writer.Write(database.Size);
-            writer.Write(database.Last.Run);
-            writer.Write(database.Last.Number);
-        }
-    }
-
-    internal static (LastRun Run, List<PageDatabase> Databases) ReadCatalog(BinaryReader reader)
-    {
-        var run = new LastRun(reader.ReadUInt64(), reader.ReadBoolean());
-        var databases = new List<PageDatabase>();
-        for (int left = reader.ReadInt32(); left > 0; left--)
-        {
-            databases.Add(
-                new PageDatabase(reader.ReadString(), reader.ReadInt32(), reader.ReadInt32())
-                {
-                    Size = reader.ReadUInt32(),
-                    Last = (reader.ReadUInt64(), reader.ReadUInt64()),
-                }
-            );
-        }
-
-        return (run, databases);
     }
 
     /// <summary>Encodes a commit record: its log position and the rows that it changes.</summary>

@@ -17,7 +17,7 @@ internal sealed class PageDigest(PageImage image, Func<int, ValueTask> pause) : 
         await image.ForEachAsync(Add, pause, cancellation);
         using var catalog = new MemoryStream();
         using var writer = new BinaryWriter(catalog);
-        JournalHead.WriteCatalog(writer, image.Run, image.Databases);
+        CatalogCodec.Write(writer, image.Run, image.Databases);
         return unchecked(_sum + StateDigest.Of(catalog.ToArray()));
     }
 

@@ -27,7 +27,7 @@ internal sealed class PageRestore(PageFiles files, ulong generation)
     internal void Read(Stream from)
     {
         using var reader = new BinaryReader(from, System.Text.Encoding.UTF8, leaveOpen: true);
-        (Run, Databases) = JournalHead.ReadCatalog(reader);
+        (Run, Databases) = CatalogCodec.Read(reader);
         var opened = new Dictionary<int, (PageDatabase Database, IDiskFile File)>();
         try
         {

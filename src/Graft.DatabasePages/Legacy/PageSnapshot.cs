@@ -11,7 +11,7 @@ internal sealed class PageSnapshot(PageImage state) : IStateImage
     {
         var head = new BinaryWriter(image);
         head.Write(Magic);
-        JournalHead.WriteCatalog(head, state.Run, state.Databases);
+        CatalogCodec.Write(head, state.Run, state.Databases);
         head.Flush();
         var pages = new PageSetWriter(image);
         await state.ForEachAsync(pages.Add, pause: null, cancellation);

@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// A listener that is notified before the writer changes the database files. The methods run on the writer thread and
-/// must not throw.
+/// must not throw. Only statement replication implements this interface.
 /// </summary>
 internal unsafe interface IFileChanges
 {

@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The cache set by <see cref="FixedSettings.Pragmas"/> is 16 MiB, and grows beyond that only for dirty pages
 /// (<c>sqlite3PcacheFetchStress</c> in SQLite's pcache.c). The cache shrinks again at commit. No result depends on when
-/// a page is written, so the limit may differ between nodes.
+/// a page is written, so the limit may differ between nodes. Only statement replication creates this object.
 /// </remarks>
 internal sealed class ChangedPages : IDisposable
 {
