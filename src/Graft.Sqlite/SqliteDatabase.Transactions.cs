@@ -135,7 +135,7 @@ public sealed partial class SqliteDatabase
         }
     }
 
-    /// <summary>Commits a transaction through the log, so that every node replays it.</summary>
+    /// <summary>Submits the write that replays a transaction's calls and commits them.</summary>
     /// <param name="command">The commit command, from <see cref="TransactionRun.Command"/>.</param>
     /// <param name="transaction">The options that the transaction was begun with.</param>
     /// <param name="options">

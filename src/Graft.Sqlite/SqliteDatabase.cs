@@ -84,8 +84,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     }
 
     /// <summary>
-    /// Replaces the whole database through the log. Every node performs the same checks, so either all nodes install
-    /// the new database or none does.
+    /// Replaces the whole database through the log. The new database is validated first, and either all nodes install
+    /// it or none does.
     /// </summary>
     /// <remarks>
     /// Writes made during the upload are lost with the replaced database. On failure the database is unchanged, and any

@@ -8,9 +8,9 @@ namespace Graft.Sqlite;
 /// transaction uses optimistic concurrency control, so it never blocks other clients.
 /// </summary>
 /// <remarks>
-/// The transaction runs on a private copy of the database on one node. <see cref="CommitAsync"/> makes every node rerun
-/// the statements, and keeps the changes only if all results are unchanged. Requests run sequentially. Disposing an
-/// open transaction rolls it back.
+/// The transaction runs on a private copy of the database on one node. <see cref="CommitAsync"/> reruns the statements
+/// on the leader (on every node under statement replication), and keeps the changes only if all results are unchanged.
+/// Requests run sequentially. Disposing an open transaction rolls it back.
 /// </remarks>
 public sealed class SqlTransaction : IAsyncDisposable
 {

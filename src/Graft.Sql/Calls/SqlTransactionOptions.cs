@@ -32,8 +32,8 @@ public sealed record SqlTransactionOptions
     public bool ForeignKeysOff { get; init; }
 
     /// <summary>
-    /// The total step budget of all the transaction's statements, as in <see cref="SqlRequest.StepBudget"/>. Every node
-    /// reruns the statements at commit.
+    /// The total step budget of all the transaction's statements, as in <see cref="SqlRequest.StepBudget"/>. The
+    /// statements are executed again at commit.
     /// </summary>
     public long StepBudget { get; init; } = SqlRequest.DefaultStepBudget;
 

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A write request: statements that are replicated as one log entry. Every node runs them at the same log position,
-/// with the same timestamp and random seed.
+/// A write request: statements that are replicated as one log entry. The leader executes them with the entry's
+/// timestamp and random seed, and replicates the changes. Under statement replication, every node executes them.
 /// </summary>
 /// <param name="Statements">The statements, in execution order.</param>
 public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
@@ -11,8 +11,8 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     public const long DefaultStepBudget = 10_000_000;
 
     /// <summary>
-    /// The upper limit on any request's step budget. A long-running request blocks writes on every node, and blocks
-    /// them again whenever the log is replayed.
+    /// The upper limit on any request's step budget. A long-running request blocks all other writes to the database.
+    /// Under statement replication, it blocks them again whenever the log is replayed.
     /// </summary>
     public const long StepBudgetMax = 100_000_000;
 
@@ -47,8 +47,8 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     /// <summary>
     /// The total number of SQLite virtual machine steps that the statements may use. Must be at least 1,000, is rounded
     /// up to a multiple of 1,000, and is capped at <see cref="StepBudgetMax"/>. The budget replaces a time limit, which
-    /// each node would reach at a different point. A step with values over 4 KiB counts several times, and long SQL
-    /// texts, deeply nested views and schema changes also cost steps.
+    /// would stop each execution of the same request at a different point. A step with values over 4 KiB counts several
+    /// times, and long SQL texts, deeply nested views and schema changes also cost steps.
     /// </summary>
     public long StepBudget { get; init; } = DefaultStepBudget;
 

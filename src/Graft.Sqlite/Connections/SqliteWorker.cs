@@ -8,8 +8,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// SQLite compiles nested views, triggers and cascades recursively. On a thread-pool thread, a chain of 3,000 of them
-/// overflows the stack, which crashes the process on every node and again at every restart (docs/internals/sqlite.md,
-/// K5).
+/// overflows the stack, which crashes the process. Under statement replication, it crashes every node, and does so
+/// again at every restart (docs/internals/sqlite.md, K5).
 /// </remarks>
 internal sealed class SqliteWorker : IDisposable
 {

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Records the results of functions that can differ between nodes, such as <c>pow</c> and <c>regexp</c>, in the queries
-/// of an interactive transaction. The originating node computes them, and on replay all nodes read them from the
+/// of an interactive transaction. The originating node computes them, and the replay at commit reads them from the
 /// recorded call.
 /// </summary>
 /// <remarks>

@@ -72,7 +72,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         _table->CurrentTimeInt64 = &CurrentTimeInt64;
         _table->GetLastError = &GetLastError;
 
-        // Extensions are never loaded, because all nodes must run the same code.
+        // Extensions are never loaded, because they would run native code inside the node.
         (_table->DlOpen, _table->DlError, _table->DlSym, _table->DlClose) = (0, 0, 0, 0);
         int code = library.VfsRegister(_table, 0);
         if (code != ResultCode.Ok)
