@@ -18,11 +18,12 @@ internal static class SqlFile
     internal static IEnumerable<ImportStep> ReadSteps(TextSource source) =>
         ReadAll(source).Where(static step => !IsConnectionScoped(step.Statement.Sql));
 
-    /// <summary>Returns all statements.</summary>
+    /// <summary>Returns all statements, as rewritten by <see cref="DumpCounters"/>.</summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
     internal static IEnumerable<ImportStep> ReadAll(TextSource source)
     {
         using StreamReader text = source.OpenSql();
+        var counters = new DumpCounters();
         string rest = "";
         int at = 0;
         long line = 1;
@@ -43,20 +44,20 @@ internal static class SqlFile
             {
                 string statement = rest[at..end];
                 at = end;
-                if (Read(statement, ref line) is { } step)
+                if (Read(statement, counters, ref line) is { } step)
                 {
                     yield return step;
                 }
             }
         }
 
-        if (Read(rest, ref line) is { } last)
+        if (Read(rest, counters, ref line) is { } last)
         {
             yield return last;
         }
     }
 
-    private static ImportStep? Read(string statement, ref long line)
+    private static ImportStep? Read(string statement, DumpCounters counters, ref long line)
     {
         long begins = line + statement.TakeWhile(char.IsWhiteSpace).Count(static each => each == '\n');
         line += statement.AsSpan().Count('\n');
@@ -66,6 +67,11 @@ internal static class SqlFile
                 $"line {Words.Number(begins)}: the statement contains a NUL byte, and SQLite would ignore "
                     + "everything after it"
             );
+        }
+
+        if (counters.Rewrite(Encoding.UTF8.GetBytes(statement)) is { } rewritten)
+        {
+            statement = Encoding.UTF8.GetString(rewritten);
         }
 
         return SqlScript.IsEmpty(statement)

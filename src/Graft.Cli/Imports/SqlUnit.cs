@@ -98,9 +98,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
 
     // A migration may begin like an export, but relies on foreign key actions when it changes or replaces rows.
     private static bool IsPartOfExport(string word, string sql) =>
-        word is "CREATE" or "ANALYZE"
-        || sql.StartsWith("INSERT INTO ", StringComparison.Ordinal)
-        || sql == "DELETE FROM sqlite_sequence;";
+        word is "CREATE" or "ANALYZE" || sql.StartsWith("INSERT INTO ", StringComparison.Ordinal);
 
     /// <summary>
     /// Whether a file was rejected only as a single request: for its size or cost, or because SQL rules 1 lack
@@ -139,21 +137,12 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             using var scratch = new ScratchDirectory();
             string path = scratch.PathOf("import.sql");
             using (StreamReader text = source.OpenSql())
-            await using (
-                var copy = new StreamWriter(
-                    path,
-                    append: false,
-                    new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)
-                )
-            )
+            await using (FileStream copy = File.Create(path))
             {
-                await copy.WriteAsync(Prefix.AsMemory(), cancellation);
-                char[] buffer = new char[1 << 16];
-                int count;
-                while ((count = await text.ReadAsync(buffer, cancellation)) > 0)
-                {
-                    await copy.WriteAsync(buffer.AsMemory(0, count), cancellation);
-                }
+                await copy.WriteAsync(Encoding.UTF8.GetBytes(Prefix), cancellation);
+
+                // A node of release 0.3.0 runs the script as it is.
+                DumpCounters.Copy(text, copy, cancellation);
             }
 
             return await DatabaseUpload.SendAsync(run, connection, path, Description, cancellation);

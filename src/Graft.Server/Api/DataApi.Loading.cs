@@ -29,7 +29,7 @@ internal sealed partial class DataApi
             text = LoadHead + text[DumpHead.Length..];
         }
 
-        var request = new SqlRequest([new SqlStatement(text)])
+        var request = new SqlRequest([new SqlStatement(DumpCounters.RewriteScript(text))])
         {
             AllOrNothing = true,
             StepBudget = budget,
@@ -78,6 +78,15 @@ internal sealed partial class DataApi
             throw new RequestRefusedException("no statements");
         }
 
+        await using FileStream? rewritten = await CopyScriptAsync(text, Stream.Null, exchange.Aborted)
+            ? File.Create(cluster.Options.NewUpload(), 1 << 16, FileOptions.DeleteOnClose)
+            : null;
+        if (rewritten is not null)
+        {
+            await CopyScriptAsync(text, rewritten, exchange.Aborted);
+            text = rewritten;
+        }
+
         text.Position = 0;
         progress.Arrived(text.Length);
         SqlWritten written = await database.RunAsync(
@@ -103,6 +112,14 @@ internal sealed partial class DataApi
                 );
             }
         }
+    }
+
+    // Returns whether the copy differs from the script.
+    private static async Task<bool> CopyScriptAsync(Stream script, Stream copy, CancellationToken cancellation)
+    {
+        script.Position = 0;
+        using var text = new StreamReader(script, bufferSize: 1 << 16, leaveOpen: true);
+        return await Task.Run(() => DumpCounters.Copy(text, copy, cancellation), cancellation);
     }
 
     private static void ThrowIfNotText(ReadOnlySpan<byte> head)

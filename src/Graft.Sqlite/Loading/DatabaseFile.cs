@@ -120,17 +120,13 @@ public sealed class DatabaseFile : IDisposable
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
             using var vectors = new VectorSearch(connection);
+            var counters = new DumpCounters();
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {
-                // A dump clears sqlite_sequence even if no remaining table uses AUTOINCREMENT and thereby creates it.
-                if (
-                    !statement.Trim(" \r\n"u8).SequenceEqual("DELETE FROM sqlite_sequence;"u8)
-                    || connection.Scalar("SELECT count(*) FROM sqlite_master WHERE name='sqlite_sequence'") != "0"
-                )
-                {
-                    connection.Execute(VectorIndexSql.Translate(connection, statement) ?? statement);
-                }
+                connection.Execute(
+                    counters.Rewrite(statement) ?? VectorIndexSql.Translate(connection, statement) ?? statement
+                );
             }
 
             if (!connection.IsAutocommit)
