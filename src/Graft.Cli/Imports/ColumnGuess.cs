@@ -15,27 +15,34 @@ internal sealed class ColumnGuess
     private bool _looksNumeric = true;
     private bool _hasTypedInteger;
     private bool _hasTypedReal;
+    private bool _hasTypedBlob;
 
     /// <summary>
-    /// INTEGER, REAL, NUMERIC or TEXT. Empty if the column has no values, or if the file's own types are mixed.
+    /// INTEGER, REAL, NUMERIC, TEXT or BLOB. Empty if the column has no values, or if the file's own types are mixed.
     /// </summary>
     internal string Type =>
-        HasTypedNumbers
-            ? TypedText is not null || (_hasTypedInteger && _hasTypedReal)
-                ? ""
-                : _hasTypedInteger
-                    ? "INTEGER"
-                    : "REAL"
-            : !HasValues
-                ? ""
-                : Stats is { Numbers: > 0, Others: 0, Code: null }
-                && (Stats.Rounded is null || AllowsRounding)
-                && !NeedsDecimalFlag
-                    ? Stats.Type
-                    : "TEXT";
+        _hasTypedBlob ? (HasTypedNumbers || Notations.First is not null ? "" : "BLOB")
+        : HasTypedNumbers
+            ? TypedText is not null || (_hasTypedInteger && _hasTypedReal) ? ""
+                : _hasTypedInteger ? "INTEGER"
+                : "REAL"
+        : !HasValues ? ""
+        : Stats is { Numbers: > 0, Others: 0, Code: null }
+        && (Stats.Rounded is null || AllowsRounding)
+        && !NeedsDecimalFlag
+            ? Stats.Type
+        : "TEXT";
 
     /// <summary>The column's numbers, read with the decimal separator that was chosen.</summary>
     internal NumberStats Stats => _usesComma ? _withComma : _withPoint;
+
+    internal NotationStats Notations { get; } = new();
+
+    /// <summary>Whether the values come from JSON, which distinguishes text from numbers and booleans.</summary>
+    internal bool IsTyped { get; private set; }
+
+    /// <summary>Whether the column has values that only Graft writes, so that none is in another notation.</summary>
+    internal bool IsFromGraft { get; set; }
 
     /// <summary>Whether a numeric type may be chosen although it rounds values.</summary>
     internal bool AllowsRounding { get; init; }
@@ -87,14 +94,20 @@ internal sealed class ColumnGuess
     /// <summary>Adds a CSV cell, which carries no type information.</summary>
     internal void Add(string? text, long line)
     {
-        HasValues |= text is not null;
-        _hasEmptyText |= text is "";
-        if (string.IsNullOrEmpty(text))
+        if (text is null)
         {
             return;
         }
 
         var cell = new FileCell(text, line);
+        HasValues = true;
+        Notations.Add(cell);
+        if (text.Length == 0)
+        {
+            _hasEmptyText = true;
+            return;
+        }
+
         WrittenNumber? number = WrittenNumber.Parse(text, hasDecimalComma: false);
         if (number is null && TryAddMarker(cell))
         {
@@ -119,9 +132,18 @@ internal sealed class ColumnGuess
         HasValues |= !value.IsNull;
         _hasTypedInteger |= value.Kind == SqlValueKind.Integer;
         _hasTypedReal |= value.Kind == SqlValueKind.Real;
-        if (value.Kind == SqlValueKind.Text && !TryAddMarker(new FileCell(value.Text, line)))
+        _hasTypedBlob |= value.Kind == SqlValueKind.Blob;
+        IsTyped = true;
+        if (value.Kind != SqlValueKind.Text)
         {
-            TypedText ??= new FileCell(value.Text, line);
+            return;
+        }
+
+        var cell = new FileCell(value.Text, line);
+        Notations.Add(cell);
+        if (!TryAddMarker(cell))
+        {
+            TypedText ??= cell;
             HasQuotedNumbersOnly =
                 HasQuotedNumbersOnly
                 && WrittenNumber.Parse(value.Text, hasDecimalComma: false)

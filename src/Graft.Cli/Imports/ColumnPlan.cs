@@ -20,9 +20,23 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         column.IsForNumbers || (column.IsNumeric && guess.Stats.HasDecimalComma && guess.Type != "TEXT");
 
     // Whether markers such as N/A become NULL. JSON integers next to JSON reals get a column without a type.
+    // An existing table keeps JSON strings, because its own export may contain text in a numeric column.
     private readonly bool _dropsMarkers =
-        column.IsForNumbers
+        ((column.IsForNumbers || column.IsBoolean) && (isNew || !guess.IsTyped))
         || (isNew && column.Type.Length == 0 && guess is { HasTypedNumbers: true, TypedText: null });
+
+    // A STRICT table has no BOOLEAN type, and declares such a column as INTEGER.
+    private readonly bool _takesBooleans =
+        !guess.IsTyped
+        && (
+            column.IsBoolean
+            || (column.IsInteger && guess is { Stats: { Numbers: 0, Others: > 0 }, Notations.NonBoolean: null })
+        );
+
+    // In JSON, PostgreSQL writes all values of a bytea column as strings, and Graft writes only text that way.
+    private readonly bool _takesBlobs =
+        column.IsBlob
+        && (!guess.IsTyped || guess is { IsFromGraft: false, HasTypedNumbers: false, Notations.IsHexBytea: true });
 
     private string TypeFlag => $"--type {ShellWord.Of(column.Name)}";
 
@@ -31,23 +45,33 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
     private FileCell? Ambiguous => guess.IsAmbiguous ? _stats.Thousands ?? _stats.Separated : null;
 
     private FileCell? Rounded =>
-        !column.IsNumeric ? null
+        !column.IsNumeric || (_takesBlobs && guess.Notations.IsEscapedBytea) ? null
         : column.IsReal ? _stats.RoundedAsReal
         : _stats.Rounded;
 
     /// <summary>Converts a value from the file.</summary>
     internal SqlValue Convert(SqlValue value)
     {
-        if (value.Kind != SqlValueKind.Text || !(_takesNumbers || _dropsMarkers))
+        if (value.Kind != SqlValueKind.Text || !(_takesNumbers || _dropsMarkers || _takesBlobs))
         {
             return value;
         }
 
         string text = value.Text;
+        if (_takesBlobs)
+        {
+            byte[]? bytes = guess.Notations.IsEscapedBytea ? WrittenValue.EscapedBytea(text) : WrittenValue.Blob(text);
+            return bytes is null ? value : SqlValue.FromBlob(bytes);
+        }
+
         if (_stats.Numbers == 0 || WrittenNumber.Parse(text, _stats.HasDecimalComma) is not { } number)
         {
-            return _dropsMarkers && (MissingValue.IsMarker(text) || (text.Length == 0 && isSpecified))
-                ? SqlValue.Null
+            return _takesBooleans && WrittenValue.Boolean(text) is { } truth ? SqlValue.FromInteger(truth ? 1 : 0)
+                : column.IsForNumbers && !guess.IsTyped && WrittenValue.Infinity(text) is { } infinity
+                    ? SqlValue.FromReal(infinity)
+                : _dropsMarkers
+                && (MissingValue.IsMarker(text) || (text.Length == 0 && (isSpecified || _takesBooleans)))
+                    ? SqlValue.Null
                 : value;
         }
 
@@ -104,6 +128,12 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                 + $" imported as NULL{keep}";
         }
 
+        if (column.IsBlob || _takesBooleans || (!isNew && (guess.IsTyped || column.Type.Length == 0)))
+        {
+            yield return ExplainNotation();
+            yield break;
+        }
+
         if (guess is { HasTypedNumbers: true, TypedText: { } text } && (IsInferred || column.IsForNumbers))
         {
             yield return $"{name} mixes numbers with text such as {text}, which doesn't compare as a number"
@@ -118,7 +148,7 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
             yield break;
         }
 
-        if (_takesNumbers && _stats.Other is { } other)
+        if (_takesNumbers && _stats.OtherThanInfinity is { } other)
         {
             yield return $"{name} is {column.Type}, but {other} is not a number, and is passed to SQLite as text"
                 + NullAdvice(other);
@@ -147,6 +177,40 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                         : keep
                 );
         }
+    }
+
+    private string? ExplainNotation()
+    {
+        NotationStats notations = guess.Notations;
+        string start = $"{column.Name} is {column.Type}";
+        if (_takesBlobs)
+        {
+            return notations.IsEscapedBytea ? $"{start}, so its cells are read in PostgreSQL's escape format"
+                : notations.NonBlob is { } text
+                    ? $"{start}, but {text} is passed to SQLite as text; write a blob as x'00ff' or \\x00ff"
+                : null;
+        }
+
+        if (_takesBooleans)
+        {
+            return notations.NonBoolean is { } other
+                    ? $"{start}, but {other} is not a boolean, and is passed to SQLite as text{NullAdvice(other)}"
+                : _stats.Other is { } word ? $"{start}, so booleans such as {word} are stored as 1 and 0"
+                : null;
+        }
+
+        if (guess.IsTyped)
+        {
+            return
+                (column.IsBlob || column.IsBoolean || column.IsForNumbers)
+                && (guess.Marker ?? notations.First) is { } quoted
+                ? $"{start}, but {quoted} is passed to SQLite as text{(guess.Marker is null ? "" : NullAdvice(quoted))}"
+                : null;
+        }
+
+        return _stats.Numbers > 0 || notations.HasBlob
+            ? $"{column.Name} has no declared type, so its numbers and blobs are stored as text"
+            : null;
     }
 
     private string? ExplainText()

@@ -10,11 +10,13 @@ internal sealed class CsvFile : RowFile
     private readonly CsvShape _shape;
     private readonly long _skippedLines;
     private bool[] _isLeftOut = [];
+    private bool[] _isEmptyForNull = [];
+    private bool _keepsEmptyRows;
     private int _width;
     private bool _isSingleColumn;
     private long _emptyLines;
 
-    internal CsvFile(TextSource source, ImportOptions options)
+    internal CsvFile(TextSource source, ImportOptions options, bool isCopy)
         : base(source)
     {
         _options = options;
@@ -31,50 +33,79 @@ internal sealed class CsvFile : RowFile
             _skippedLines++;
         }
 
-        _shape = separator is { } known
-            ? CsvShapeGuess.With(source, known, options.HasQuotes, _skippedLines)
+        var copy = new CsvShape(separator ?? '\t', HasQuotes: false);
+        _shape =
+            isCopy || ((separator ?? options.UsualSeparator) == '\t' && CopyText.IsFormatOf(source, options, copy))
+                ? copy with
+                {
+                    HasEscapes = true,
+                }
+            : options.ExistingColumns.Count > 0
+            && CsvShapeGuess.OfTable(source, options, separator, _skippedLines) is { } fitting
+                ? fitting
+            : separator is { } known ? CsvShapeGuess.With(source, known, options.HasQuotes, _skippedLines)
             : CsvShapeGuess.Find(source, options.UsualSeparator, options.HasQuotes, _skippedLines);
+        _width = options is { ExistingColumns.Count: 1, HasNames: false } ? 1 : 0;
     }
 
     internal override string ReadAs =>
-        $"CSV separated by {_shape.Name}, {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
+        (_shape.HasEscapes ? "the text format of PostgreSQL's COPY" : $"CSV separated by {_shape.Name}")
+        + $", {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
 
-    internal override IEnumerable<ImportRow> ReadRows()
-    {
-        bool[] isEmptyForNull = [.. Columns.Zip(Guesses, IsEmptyForNull)];
-        return ReadCounted()
+    internal override IEnumerable<ImportRow> ReadRows() =>
+        ReadCounted()
             .Select(row => new ImportRow(
                 row.Line,
                 [
                     .. row
-                        .Cells.Where((_, column) => !_isLeftOut[column])
-                        .Select(
+                        .Cells.Select(
                             (cell, column) =>
-                                ValueOf(cell) is not { } text || (text.Length == 0 && isEmptyForNull[column])
+                                ValueOf(cell) is not { } text || (text.Length == 0 && _isEmptyForNull[column])
                                     ? SqlValue.Null
                                     : SqlValue.FromText(text)
-                        ),
+                        )
+                        .Where((_, column) => !_isLeftOut[column]),
                 ]
             ));
-    }
 
     private protected override void Survey()
     {
         string?[] first = FindNames();
-        _isSingleColumn = first.Length == 1;
+        TableColumn?[] targets = _options.ColumnsOf(first, HasNames);
+        _isSingleColumn = first.Length == 1 && !_shape.HasEscapes;
+
+        // The file may be an export of the table, in which a row of NULLs looks like an empty row.
+        _keepsEmptyRows =
+            Array.TrueForAll(targets, static target => target is { IsRequired: false })
+            && _options.ExistingColumns.All(column => column.IsGenerated || Array.IndexOf(targets, column) >= 0);
         ColumnGuess[] guesses = [.. first.Select(_ => new ColumnGuess { AllowsRounding = _options.AllowsRounding })];
         var widths = new RowWidths(first.Length, HasNames, _options.AllowsShortRows);
         long emptyAtEnd = 0;
+        long emptyRows = 0;
+        bool hasCopyNull = false;
         foreach ((long line, string?[] cells) in ReadAll())
         {
             widths.Add(line, cells);
             for (int column = 0; column < cells.Length; column++)
             {
                 guesses[column].Add(ValueOf(cells[column]), line);
+                hasCopyNull |= cells[column] == CopyText.Null;
             }
 
-            emptyAtEnd = cells.Length > 1 && Array.TrueForAll(cells, static cell => cell is null) ? emptyAtEnd + 1 : 0;
+            bool isEmpty = !_shape.HasEscapes && Array.TrueForAll(cells, static cell => cell is null);
+            emptyRows += isEmpty && _keepsEmptyRows ? 1 : 0;
+            emptyAtEnd = isEmpty && !_keepsEmptyRows && cells.Length > 1 ? emptyAtEnd + 1 : 0;
             Rows++;
+        }
+
+        if (emptyRows > 0)
+        {
+            Notes.Add($"{Words.Count(emptyRows, "empty row")} {(emptyRows == 1 ? "is" : "are")} imported as NULL");
+        }
+
+        if (hasCopyNull && _shape is { Separator: '\t', HasEscapes: false })
+        {
+            Notes.Add($"the file contains {CopyText.Null}; if PostgreSQL's COPY wrote it, use --format copy");
         }
 
         // Spreadsheets export empty rows and columns that once had content.
@@ -102,14 +133,21 @@ internal sealed class CsvFile : RowFile
 
         bool?[] proven =
         [
-            .. guesses.Select(static guess => guess.ProvenComma).Where(static each => each is not null).Distinct(),
+            .. guesses
+                .Where((_, column) => MayBeNumeric(column))
+                .Select(static guess => guess.ProvenComma)
+                .Where(static each => each is not null)
+                .Distinct(),
         ];
         foreach (ColumnGuess guess in guesses)
         {
             guess.ChooseDecimal(_options.HasDecimalComma, proven is [var only] ? only : null, _shape.Separator == ';');
         }
 
+        _isEmptyForNull = [.. guesses.Select((guess, column) => guess.IsEmptyForNull && MayBeNumeric(column))];
         NameColumns(first, guesses);
+
+        bool MayBeNumeric(int column) => targets[column] is not { IsNumeric: false };
     }
 
     private string? ValueOf(string? cell) =>
@@ -120,10 +158,20 @@ internal sealed class CsvFile : RowFile
     {
         using StreamReader text = Source.OpenText();
         CsvReader reader = Open(text);
-        string?[] first = ReadRecord(reader) ?? throw new FormatException(EmptyFileMessage);
+
+        // In the export of a single column without a header, every line may be an empty one that stands for NULL.
+        bool startsWithNull =
+            _width == 1 && _options.ExistingColumns is [{ IsRequired: false }] && reader.TryReadEmptyLine();
+        string?[] first = startsWithNull
+            ? new string?[1]
+            : ReadRecord(reader) ?? throw new FormatException(EmptyFileMessage);
         if (_options.HasNames is { } hasHeader)
         {
             HasNames = hasHeader;
+        }
+        else if (_shape.HasEscapes)
+        {
+            HasNames = _options.AreColumnNames(first);
         }
         else
         {
@@ -149,7 +197,9 @@ internal sealed class CsvFile : RowFile
             first = new string?[ReadAll().Max(static row => row.Cells.Length)];
         }
 
-        string?[] names = HasNames ? [.. first.Select(static cell => cell?.Trim())] : new string?[first.Length];
+        string?[] names = HasNames
+            ? [.. first.Select(cell => _options.Find(cell) is null ? cell?.Trim() : cell)]
+            : new string?[first.Length];
         if (_options.Names.Count > 0)
         {
             names =
@@ -206,20 +256,12 @@ internal sealed class CsvFile : RowFile
             }
 
             AddColumn(free, guesses[column]);
-            if (IsEmptyForNull(free, guesses[column]))
+            if (_isEmptyForNull[column])
             {
                 Notes.Add($"column {free} is numeric, so empty cells are imported as NULL, even if quoted");
             }
         }
     }
-
-    // An existing table may store numbers as text.
-    private bool IsEmptyForNull(string column, ColumnGuess guess) =>
-        guess.IsEmptyForNull
-        && !_options.ExistingColumns.Any(existing =>
-            existing.Name.Equals(column, StringComparison.OrdinalIgnoreCase)
-            && existing.Type.Contains("TEXT", StringComparison.OrdinalIgnoreCase)
-        );
 
     private static string FirstLine(TextSource source, long skipped)
     {
@@ -243,7 +285,7 @@ internal sealed class CsvFile : RowFile
     private string?[]? ReadRecord(CsvReader reader)
     {
         string?[]? cells = reader.Read();
-        while (cells is [{ } only] && _width != 1 && string.IsNullOrWhiteSpace(only))
+        while (cells is [{ } only] && _width != 1 && !_shape.HasEscapes && string.IsNullOrWhiteSpace(only))
         {
             cells = reader.Read();
         }
@@ -277,7 +319,7 @@ internal sealed class CsvFile : RowFile
             // With a single column, graft sql and sqlite3 write a NULL as an empty line.
             while (_isSingleColumn && reader.TryReadEmptyLine())
             {
-                if (_options.AllowsShortRows)
+                if (_options.AllowsShortRows || _keepsEmptyRows)
                 {
                     yield return (reader.Line, [null]);
                 }

@@ -64,12 +64,32 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
     /// </exception>
     internal string?[]? Read()
     {
-        while (input.Peek() is '\r' or '\n')
+        while (!shape.HasEscapes && input.Peek() is '\r' or '\n')
         {
             TakeLineEnd();
         }
 
-        return input.Peek() < 0 ? null : ReadRecord();
+        return input.Peek() < 0 ? null
+            : shape.HasEscapes ? ReadEscaped()
+            : ReadRecord();
+    }
+
+    // An empty cell is an empty string, and so an empty line is a record.
+    private string?[]? ReadEscaped()
+    {
+        string?[] cells = ReadRecord();
+        if (cells is not [CopyText.End])
+        {
+            return [.. cells.Select(cell => CopyText.Unescape(cell ?? "", shape.Separator, Line))];
+        }
+
+        while (TryReadEmptyLine()) { }
+
+        return input.Peek() < 0
+            ? null
+            : throw new FormatException(
+                $"line {Words.Number(Lines)} follows the end marker {CopyText.End}; put each table in its own file"
+            );
     }
 
     private string?[] ReadRecord()
@@ -125,6 +145,10 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
             }
 
             _ = input.Read();
+            if (shape.HasEscapes && next == '\\' && input.Peek() >= 0)
+            {
+                Append((char)input.Read());
+            }
         }
 
         return _cell.Length > 0 || isQuoted ? _cell.ToString() : null;

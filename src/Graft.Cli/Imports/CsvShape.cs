@@ -8,6 +8,9 @@ namespace Graft.Cli;
 /// <param name="SkipsSpace">Whether a space after a separator is part of the separator.</param>
 internal readonly record struct CsvShape(char Separator, bool HasQuotes = true, bool SkipsSpace = false)
 {
+    /// <summary>Whether the cells are in the format of <see cref="CopyText"/>.</summary>
+    internal bool HasEscapes { get; init; }
+
     internal string Name =>
         $"{NameOf(Separator)}{(SkipsSpace ? " with spaces" : "")}{(HasQuotes ? "" : " (quotes treated as text)")}";
 

@@ -40,9 +40,46 @@ internal static class CsvShapeGuess
         };
     }
 
+    /// <summary>
+    /// Returns the dialect in which the first record fits the target table, or null if there is none. This is better
+    /// evidence than the rows, whose text may contain other separators.
+    /// </summary>
+    internal static CsvShape? OfTable(TextSource source, ImportOptions options, char? known, long skippedLines)
+    {
+        char usual = known ?? options.UsualSeparator;
+        foreach (char separator in Separators.Where(each => known is null && each != usual).Prepend(usual))
+        {
+            var shape = new CsvShape(separator, options.HasQuotes);
+            if (FirstRecord(source, shape, skippedLines) is { } first && options.AreColumnNames(first))
+            {
+                return shape;
+            }
+        }
+
+        int width = options.ExistingColumns.Count;
+        Candidate candidate = Try(source, usual, options.HasQuotes, skippedLines);
+        bool fits = width == 1 || (candidate.IsRegular && candidate.Width == width);
+        return fits && options.HasNames == false ? candidate.Shape : null;
+    }
+
     /// <summary>Detects the dialect when the separator is known.</summary>
     internal static CsvShape With(TextSource source, char separator, bool hasQuotes, long skippedLines) =>
         Try(source, separator, hasQuotes, skippedLines).Shape;
+
+    private static string?[]? FirstRecord(TextSource source, CsvShape shape, long skippedLines)
+    {
+        using StreamReader text = source.OpenText();
+        var reader = new CsvReader(text, shape);
+        reader.SkipLines(skippedLines);
+        try
+        {
+            return reader.Read();
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
 
     // If every separator is followed by a space, the space counts as part of the separator, so a quoted cell can start
     // after the space.

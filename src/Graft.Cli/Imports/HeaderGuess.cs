@@ -38,7 +38,11 @@ internal static class HeaderGuess
         string? value = null;
         for (int column = 0; column < first.Length; column++)
         {
-            if (first[column] is not { Length: > 0 } cell || MissingValue.IsMarker(cell))
+            if (
+                first[column] is not { Length: > 0 } cell
+                || MissingValue.IsMarker(cell)
+                || WrittenValue.Infinity(cell) is not null
+            )
             {
                 continue;
             }

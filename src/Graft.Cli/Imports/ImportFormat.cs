@@ -5,6 +5,9 @@ internal enum ImportFormat
 {
     Csv,
 
+    /// <summary>The text format of PostgreSQL's <c>COPY</c>.</summary>
+    Copy,
+
     /// <summary>One JSON object per line, or a JSON array of objects.</summary>
     JsonLines,
     Sql,

@@ -36,4 +36,28 @@ internal sealed record ImportOptions
 
     /// <summary>The columns and types of the target table, or empty for a new table.</summary>
     internal IReadOnlyList<TableColumn> ExistingColumns { get; init; } = [];
+
+    /// <summary>Whether each cell of a record is the name of a column of the target table.</summary>
+    internal bool AreColumnNames(string?[] cells) => Array.TrueForAll(cells, cell => Find(cell) is not null);
+
+    /// <summary>Returns the target table's column for each of a file's columns, or null where there is none.</summary>
+    /// <param name="first">The file's first record.</param>
+    /// <param name="isHeader">Whether to match by name. Otherwise the columns are matched by position.</param>
+    internal TableColumn?[] ColumnsOf(string?[] first, bool isHeader)
+    {
+        TableColumn?[] ordered =
+        [
+            .. ExistingColumns.Where(column => first.Length == ExistingColumns.Count || !column.IsGenerated),
+        ];
+        return isHeader ? [.. first.Select(Find)]
+            : ordered.Length == first.Length ? ordered
+            : new TableColumn?[first.Length];
+    }
+
+    /// <summary>Returns the target table's column with this name, or null.</summary>
+    internal TableColumn? Find(string? name) =>
+        ExistingColumns
+            .Where(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(static column => (TableColumn?)column)
+            .FirstOrDefault();
 }

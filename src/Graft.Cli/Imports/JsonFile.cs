@@ -6,14 +6,20 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>A file of JSON rows: one object per line, or an array of objects.</summary>
+/// <summary>A file of JSON rows: one object per line, an array of objects, or a <see cref="JsonResult"/>.</summary>
 internal sealed partial class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
 {
     private bool _isArray;
+    private bool _isIndented;
     private bool _hasNaN;
+    private JsonResult? _result;
 
     internal override string ReadAs =>
-        $"{(_isArray ? "a JSON array of objects" : "one JSON object per line")}, {Source.EncodingName}";
+        (
+            _isArray ? "a JSON array of objects"
+            : _result is null ? "one JSON object per line"
+            : "a query result in JSON"
+        ) + $", {Source.EncodingName}";
 
     internal override IEnumerable<ImportRow> ReadRows() => _isArray ? ReadArray() : ReadLines();
 
@@ -28,20 +34,43 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
             }
 
             _isArray = text.Peek() == '[';
+            _isIndented = text.Read() == '{' && text.Peek() is '\r' or '\n';
         }
 
-        foreach (ImportRow row in ReadRows())
+        try
         {
-            Rows++;
-            for (int column = 0; column < row.Values.Length; column++)
+            foreach (ImportRow row in ReadRows())
             {
-                Guesses[column].Add(row.Values[column], _isArray ? 0 : row.Line);
+                Rows++;
+                for (int column = 0; column < row.Values.Length; column++)
+                {
+                    Guesses[column].Add(row.Values[column], _isArray || _result is not null ? 0 : row.Line);
+                }
             }
+        }
+        catch (InvalidOperationException invalid)
+        {
+            // JsonElement validates a key or a string only when it is decoded.
+            throw new FormatException(
+                $"row {Words.Number(Rows + 1)} has invalid Unicode (a lone surrogate): {invalid.Message}",
+                invalid
+            );
         }
 
         if (_hasNaN)
         {
             Notes.Add("NaN is not valid JSON, and is imported as NULL");
+        }
+
+        if (_result?.Finish() is { } note)
+        {
+            Notes.Add(note);
+        }
+
+        // An empty array is the export of an empty table.
+        foreach (TableColumn column in _isArray && Rows == 0 ? options.ExistingColumns : [])
+        {
+            _ = IndexOf(column.Name);
         }
 
         if (Columns.Count == 0)
@@ -54,16 +83,56 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
     {
         using StreamReader text = Source.OpenText();
         long line = 0;
-        while (text.ReadLine() is { } each)
+        bool isFirst = true;
+        while ((_isIndented && isFirst ? text.ReadToEnd() : text.ReadLine()) is { } each)
         {
             line++;
-            if (!string.IsNullOrWhiteSpace(each))
+            if (string.IsNullOrWhiteSpace(each))
             {
-                using JsonDocument document = Parse(WithoutNaN(each), line);
-                yield return new ImportRow(line, ValuesOf(document.RootElement, $"line {Words.Number(line)}"));
+                continue;
             }
+
+            using JsonDocument document = Parse(WithoutNaN(each), line);
+            JsonElement root = document.RootElement;
+            _result = isFirst ? ReadResult(root) : _result;
+            if (_result is null)
+            {
+                yield return new ImportRow(line, ValuesOf(root, $"line {Words.Number(line)}"));
+            }
+            else if (isFirst)
+            {
+                foreach ((int at, JsonElement row) in _result.Rows.Index())
+                {
+                    yield return new ImportRow(at + 1, ValuesOf(_result, row, $"row {Words.Number(at + 1L)}"));
+                }
+            }
+            else if (_result.IsRow(root))
+            {
+                yield return new ImportRow(line, ValuesOf(_result, root, $"line {Words.Number(line)}"));
+            }
+
+            isFirst = false;
         }
     }
+
+    private JsonResult? ReadResult(JsonElement root)
+    {
+        var result = JsonResult.Of(root);
+        foreach ((int at, string name) in (result?.Columns ?? []).Index())
+        {
+            if (IndexOf(name) != at)
+            {
+                throw new FormatException($"the result has the duplicate column '{name}'; rename it with AS");
+            }
+
+            Guesses[at].IsFromGraft = true;
+        }
+
+        return result;
+    }
+
+    private SqlValue[] ValuesOf(JsonResult result, JsonElement row, string location) =>
+        [.. result.CellsOf(row, location).Select(cell => Untag(cell, location) ?? ValueOf(cell))];
 
     private IEnumerable<ImportRow> ReadArray()
     {
@@ -121,7 +190,7 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (JsonProperty property in element.EnumerateObject())
         {
-            string name = NameOf(property, location);
+            string name = property.Name;
             if (!seen.Add(name))
             {
                 throw new FormatException(
@@ -135,25 +204,12 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
                 Array.Resize(ref values, column + 1);
             }
 
-            values[column] = ValueOf(property.Value, location);
+            SqlValue? tagged = Untag(property.Value, location);
+            Guesses[column].IsFromGraft |= tagged is not null;
+            values[column] = tagged ?? ValueOf(property.Value);
         }
 
         return values;
-    }
-
-    private static string NameOf(JsonProperty property, string location)
-    {
-        try
-        {
-            return property.Name;
-        }
-        catch (InvalidOperationException invalid)
-        {
-            throw new FormatException(
-                $"{location} has a key with invalid Unicode (a lone surrogate): {invalid.Message}",
-                invalid
-            );
-        }
     }
 
     private int IndexOf(string name)
@@ -167,9 +223,30 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
         return Columns.Count - 1;
     }
 
+    // Reads a value such as {"$blob":"AP8="}, or returns null for any other JSON.
+    private static SqlValue? Untag(JsonElement value, string location)
+    {
+        if (
+            value.ValueKind != JsonValueKind.Object
+            || value.GetPropertyCount() != 1
+            || value.EnumerateObject().First() is not { Value.ValueKind: JsonValueKind.String } member
+            || !TaggedValue.IsTag(member.Name)
+        )
+        {
+            return null;
+        }
+
+        // Converters from XML use the key $text for ordinary text.
+        string content = member.Value.GetString()!;
+        return TaggedValue.TryRead(member.Name, content, out SqlValue tagged) ? tagged
+            : member.Name == TaggedValue.Real && WrittenValue.Infinity(content) is { } real ? SqlValue.FromReal(real)
+            : member.Name == TaggedValue.Text ? null
+            : throw new FormatException($"{location}: {member.Name} must be {TaggedValue.Describe(member.Name)}");
+    }
+
     // Objects and arrays stay JSON text, which SQLite's JSON functions can read. Numbers that would be
     // rounded also stay text.
-    private SqlValue ValueOf(JsonElement value, string location)
+    private SqlValue ValueOf(JsonElement value)
     {
         switch (value.ValueKind)
         {
@@ -180,21 +257,8 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
             case JsonValueKind.False:
                 return SqlValue.FromInteger(0);
             case JsonValueKind.String:
-                try
-                {
-                    string text = value.GetString()!;
-                    return options.Nulls.Contains(text, StringComparer.Ordinal)
-                        ? SqlValue.Null
-                        : SqlValue.FromText(text);
-                }
-                catch (InvalidOperationException exception)
-                {
-                    throw new FormatException(
-                        $"{location} has a string with invalid Unicode (a lone surrogate): {exception.Message}",
-                        exception
-                    );
-                }
-
+                string text = value.GetString()!;
+                return options.Nulls.Contains(text, StringComparer.Ordinal) ? SqlValue.Null : SqlValue.FromText(text);
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
             case JsonValueKind.Number

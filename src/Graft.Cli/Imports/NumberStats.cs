@@ -32,6 +32,9 @@ internal sealed class NumberStats(bool hasDecimalComma)
     /// <summary>The first cell that isn't a number.</summary>
     internal FileCell? Other { get; private set; }
 
+    /// <summary>The first cell that is neither a number nor an infinity.</summary>
+    internal FileCell? OtherThanInfinity { get; private set; }
+
     /// <summary>The first number that reads back with other characters, such as 1.50 or 1,234.</summary>
     internal FileCell? Changed { get; private set; }
 
@@ -82,6 +85,7 @@ internal sealed class NumberStats(bool hasDecimalComma)
         {
             Others++;
             Other ??= cell;
+            OtherThanInfinity ??= WrittenValue.Infinity(cell.Text) is null ? cell : null;
             return;
         }
 

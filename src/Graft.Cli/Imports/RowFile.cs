@@ -44,7 +44,10 @@ internal abstract class RowFile(TextSource source)
     {
         try
         {
-            RowFile file = format == ImportFormat.Csv ? new CsvFile(source, options) : new JsonFile(source, options);
+            RowFile file =
+                format == ImportFormat.JsonLines
+                    ? new JsonFile(source, options)
+                    : new CsvFile(source, options, isCopy: format == ImportFormat.Copy);
             file.Survey();
             return file;
         }

@@ -1,3 +1,5 @@
+using Graft.Sqlite;
+
 namespace Graft.Cli;
 
 /// <summary>A column of a table.</summary>
@@ -7,6 +9,16 @@ internal readonly record struct TableColumn(string Name, string Type)
 {
     /// <summary>Whether the column is generated (<c>GENERATED ALWAYS AS</c>), and so accepts no values.</summary>
     internal bool IsGenerated { get; init; }
+
+    /// <summary>Whether the column is <c>NOT NULL</c> or part of the primary key.</summary>
+    internal bool IsRequired { get; init; }
+
+    /// <summary>Whether the declared type names binary data.</summary>
+    internal bool IsBlob => Has("BLOB") || Has("BYTEA") || (Has("BINARY") && IsNumeric && !IsForNumbers);
+
+    internal bool IsBoolean => IsNumeric && Has("BOOL");
+
+    internal bool IsInteger => Has("INT");
 
     /// <summary>
     /// Whether the column's affinity makes SQLite convert numeric-looking text to numbers:
@@ -28,6 +40,18 @@ internal readonly record struct TableColumn(string Name, string Type)
     /// Whether the declared type names a kind of number. Types such as DATE and STRING have numeric affinity too.
     /// </summary>
     internal bool IsForNumbers => IsNumeric && (Has("INT") || IsReal || Has("NUM") || Has("DEC") || Has("MONEY"));
+
+    /// <summary>Returns the query for a table's columns, whose rows <see cref="ReadAll"/> reads.</summary>
+    /// <remarks><c>hidden</c> is 1 for columns that <c>SELECT *</c> omits, and 2 or 3 for generated columns.</remarks>
+    internal static string Query(string table) =>
+        "SELECT name, type, hidden > 1, \"notnull\" OR pk "
+        + $"FROM temp.pragma_table_xinfo({SqlValue.FromText(table)}) WHERE hidden <> 1";
+
+    internal static TableColumn[] ReadAll(SqlAnswer response) =>
+        response.Results is [SqlRows rows] ? [.. Enumerable.Range(0, rows.Count).Select(row => Of(rows[row]))] : [];
+
+    private static TableColumn Of(ReadOnlySpan<SqlValue> row) =>
+        new(row[0].Text, row[1].Text) { IsGenerated = row[2].Integer != 0, IsRequired = row[3].Integer != 0 };
 
     private bool Has(string word) => Type.Contains(word, StringComparison.OrdinalIgnoreCase);
 }

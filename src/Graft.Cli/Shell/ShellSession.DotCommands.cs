@@ -120,7 +120,7 @@ internal sealed partial class ShellSession
     private static partial Regex Word();
 
     private async Task PrintSchemaAsync(string sql, CancellationToken cancellation) =>
-        await PrintAsync(await QuerySchemaAsync(sql, cancellation), sql, isWrite: false);
+        await PrintAsync(await QuerySchemaAsync(sql, cancellation), sql, isWrite: false, cancellation);
 
     // The result includes the uncommitted changes of the current transaction, if there is one.
     private async Task<SqlAnswer> QuerySchemaAsync(string sql, CancellationToken cancellation)

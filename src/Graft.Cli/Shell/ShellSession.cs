@@ -260,7 +260,8 @@ internal sealed partial class ShellSession(
                     cancellation
                 ),
                 sql,
-                isWrite: !isEnd && word is not ("SELECT" or "VALUES" or "EXPLAIN" or "PRAGMA")
+                isWrite: !isEnd && word is not ("SELECT" or "VALUES" or "EXPLAIN" or "PRAGMA"),
+                cancellation
             );
             if (isEnd)
             {
@@ -315,7 +316,7 @@ internal sealed partial class ShellSession(
         if (failed is not null)
         {
             await _transaction.DisposeAsync();
-            await PrintAsync(failed, sql, isWrite: true);
+            await PrintAsync(failed, sql, isWrite: true, cancellation);
         }
     }
 
@@ -352,7 +353,7 @@ internal sealed partial class ShellSession(
             return;
         }
 
-        await PrintAsync(response, sql, isWrite: false);
+        await PrintAsync(response, sql, isWrite: false, cancellation);
     }
 
     // The result is too large to buffer, so print rows as they arrive.
@@ -399,7 +400,7 @@ internal sealed partial class ShellSession(
         await (
             plan.FirstFailure is null
                 ? output.WriteAsync(string.Concat(plan.Results.OfType<SqlRows>().Select(ShellText.Plan)))
-                : PrintAsync(plan, sql, isWrite: false)
+                : PrintAsync(plan, sql, isWrite: false, cancellation)
         );
     }
 
@@ -471,10 +472,10 @@ internal sealed partial class ShellSession(
                 ),
             cancellation
         );
-        await PrintAsync(response, sql, isWrite: true);
+        await PrintAsync(response, sql, isWrite: true, cancellation);
     }
 
-    private async Task PrintAsync(SqlAnswer response, string sql, bool isWrite)
+    private async Task PrintAsync(SqlAnswer response, string sql, bool isWrite, CancellationToken cancellation)
     {
         if (response.FirstFailure is { } failure)
         {
@@ -483,7 +484,18 @@ internal sealed partial class ShellSession(
 
         foreach (SqlRows rows in response.Results.OfType<SqlRows>())
         {
-            string text = ShellText.Of(_run.Shape.Pick(rows), settings);
+            SqlRows shown = _run.Shape.Pick(rows);
+            if (
+                settings.Mode == ShellMode.Insert
+                && (!isWrite || _transaction.IsOpen)
+                && ShellText.SourceTable(shown) is { } table
+            )
+            {
+                SqlAnswer columns = await QuerySchemaAsync(TableColumn.Query(table), cancellation);
+                shown = ShellText.WithoutGenerated(shown, TableColumn.ReadAll(columns));
+            }
+
+            string text = ShellText.Of(shown, settings);
             await (settings.Mode == ShellMode.Sheet ? output.WriteSheetAsync(text) : output.WriteAsync(text));
         }
 

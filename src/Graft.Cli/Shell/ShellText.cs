@@ -32,12 +32,31 @@ internal static class ShellText
                 Each(rows)
                     .Select(row =>
                         $"INSERT INTO {Table(rows)} "
-                        + $"VALUES({string.Join(',', row.Select(value => value.ToString()))});\n"
+                        + $"VALUES({string.Join(',', row.Select(static value => SqlLiteral.ForScript(value)))});\n"
                     )
             ),
             ShellMode.Box => Grid(rows, settings, isMarkdown: false),
             _ => RowsText.Table(rows, settings.HasHeaders, settings.NullText),
         };
+
+    /// <summary>Returns the table that INSERT statements name, or null if no column comes from a table.</summary>
+    internal static string? SourceTable(SqlRows rows) =>
+        rows.Columns.Select(column => column.Table).FirstOrDefault(name => name.Length > 0);
+
+    /// <summary>Removes a table's generated columns, for which an INSERT can't have values.</summary>
+    internal static SqlRows WithoutGenerated(SqlRows rows, TableColumn[] table)
+    {
+        bool[] isKept =
+        [
+            .. rows.Columns.Select(column =>
+                !Array.Exists(table, each => each.IsGenerated && each.Name == column.Name)
+            ),
+        ];
+        SqlValue[] values = [.. Each(rows).SelectMany(row => row.Where((_, at) => isKept[at]))];
+        return values.Length == 0
+            ? rows
+            : new SqlRows(rows.Item, [.. rows.Columns.Where((_, at) => isKept[at])], values, 0, 0);
+    }
 
     /// <summary>Formats the output of <c>EXPLAIN QUERY PLAN</c> as a tree.</summary>
     internal static string Plan(SqlRows rows) => Steps([.. Each(rows)], 0, "");
@@ -176,7 +195,19 @@ internal static class ShellText
         for (int at = 0; at < row.Length; at++)
         {
             json.WritePropertyName(rows.Columns[at].Name);
-            ValueText.WriteJson(json, row[at]);
+            if (
+                row[at].Kind == SqlValueKind.Text
+                && new TableColumn("", rows.Columns[at].DeclaredType).IsBlob
+                && WrittenValue.IsHexBytea(row[at].Text)
+            )
+            {
+                // As a string, this text would be imported as one of PostgreSQL's blobs.
+                ValueText.WriteBytes(json, row[at]);
+            }
+            else
+            {
+                ValueText.WriteJson(json, row[at]);
+            }
         }
 
         json.WriteEndObject();
@@ -189,9 +220,7 @@ internal static class ShellText
         value.IsNull ? settings.NullText : ValueText.ForPeople(value);
 
     private static string Table(SqlRows rows) =>
-        rows.Columns.Select(column => column.Table).FirstOrDefault(name => name.Length > 0) is { } name
-            ? $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-            : "\"table\"";
+        SourceTable(rows) is { } name ? $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : "\"table\"";
 
     private static IEnumerable<SqlValue[]> Each(SqlRows rows) =>
         Enumerable.Range(0, rows.Count).Select(row => rows[row].ToArray());

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Unicode;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -26,6 +27,8 @@ internal static class ValueText
         value.Kind switch
         {
             SqlValueKind.Null => "",
+            // A reader may take a leading space for part of the separator, and U+FEFF for a byte order mark.
+            SqlValueKind.Text when value.Bytes.Span is [(byte)' ', ..] or [0xEF, 0xBB, 0xBF, ..] => Quoted(value.Text),
             SqlValueKind.Text => CsvField(value.Text, isForSheet),
             _ => ForPeople(value),
         };
@@ -50,13 +53,13 @@ internal static class ValueText
         );
 
     private static string CsvField(string text) =>
-        text.Length == 0 || text.AsSpan().IndexOfAny("\",\r\n") >= 0
-            ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-            : text;
+        text.Length == 0 || text.AsSpan().IndexOfAny("\",\r\n") >= 0 ? Quoted(text) : text;
+
+    private static string Quoted(string text) => $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     /// <summary>
-    /// Writes a value as JSON. A blob is wrapped in an object as base64. A non-finite real is wrapped in an object as a
-    /// string.
+    /// Writes a value as JSON. A blob, or text that isn't valid UTF-8, is wrapped in an object as base64. A non-finite
+    /// real is wrapped in an object as a string.
     /// </summary>
     internal static void WriteJson(Utf8JsonWriter json, SqlValue value)
     {
@@ -72,16 +75,24 @@ internal static class ValueText
                 json.WriteRawValue(Real(value.Real));
                 break;
             case SqlValueKind.Real:
-                WriteWrapped(json, "$real", Real(value.Real));
+                WriteWrapped(json, TaggedValue.Real, Real(value.Real));
                 break;
-            case SqlValueKind.Text:
+            case SqlValueKind.Text when Utf8.IsValid(value.Bytes.Span):
                 json.WriteStringValue(value.Text);
                 break;
             default:
-                WriteWrapped(json, "$blob", Convert.ToBase64String(value.Bytes.Span));
+                WriteBytes(json, value);
                 break;
         }
     }
+
+    /// <summary>Writes text or a blob as base64, wrapped in an object that names the type.</summary>
+    internal static void WriteBytes(Utf8JsonWriter json, SqlValue value) =>
+        WriteWrapped(
+            json,
+            value.Kind == SqlValueKind.Text ? TaggedValue.Text : TaggedValue.Blob,
+            Convert.ToBase64String(value.Bytes.Span)
+        );
 
     // As in SQLite, a real never looks like an integer.
     private static string Real(double value)

@@ -21,9 +21,10 @@ internal static class ImportVerb
     private static readonly Option<string?> Format = Globals.Choice(
         "--format",
         null,
-        "The file format (default: detected from the file extension)",
+        "The file format (default: detected from the file extension). copy is PostgreSQL's text format",
         "csv",
         "tsv",
+        "copy",
         "jsonl",
         "sql"
     );
@@ -137,6 +138,7 @@ internal static class ImportVerb
         ImportFormat format = name switch
         {
             "csv" or "tsv" or "tab" => ImportFormat.Csv,
+            "copy" => ImportFormat.Copy,
             "jsonl" or "ndjson" or "json" => ImportFormat.JsonLines,
             "sql" => ImportFormat.Sql,
             _ when path != TextSource.Input && !File.Exists(path) => throw Failure.Usage(
@@ -190,8 +192,8 @@ internal static class ImportVerb
 
         return Failure.Usage(
             run.Typed.GetValue(Format) is { } typed
-                ? $"--format: expected csv, tsv, jsonl or sql, found '{typed}'"
-                : $"can't detect the format of '{path}': specify --format csv, tsv, jsonl or sql"
+                ? $"--format: expected csv, tsv, copy, jsonl or sql, found '{typed}'"
+                : $"can't detect the format of '{path}': specify --format csv, tsv, copy, jsonl or sql"
         );
     }
 
@@ -376,7 +378,9 @@ internal static class ImportVerb
                 ),
                 insert.Length
                     + 8
-                    + row.Values.Sum(static value => value.Kind == SqlValueKind.Text ? value.Bytes.Length + 4 : 10)
+                    + row.Values.Sum(static value =>
+                        value.Kind is SqlValueKind.Text or SqlValueKind.Blob ? value.Length + 4 : 10
+                    )
             ));
         var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table));
         await import.SendAsync(steps, skip, target.Make, file.Rows, cancellation);
@@ -495,16 +499,7 @@ internal static class ImportVerb
         CancellationToken cancellation
     )
     {
-        // hidden is 1 for virtual table columns that SELECT * omits, and 2 or 3 for generated columns.
-        var query = new SqlQuery([
-            new SqlStatement(
-                "SELECT name, type, hidden > 1 FROM temp.pragma_table_xinfo(?) WHERE hidden <> 1",
-                [new SqlParameter(null, SqlValue.FromText(table))]
-            ),
-        ])
-        {
-            TimeMax = run.Timeout,
-        };
+        var query = new SqlQuery([new SqlStatement(TableColumn.Query(table))]) { TimeMax = run.Timeout };
         SqlAnswer response = run.Terminal.Transaction is { } transaction
             ? await transaction(query.Statements, cancellation)
             : await connection.CallAsync(
@@ -516,14 +511,9 @@ internal static class ImportVerb
                 cancellation
             );
         return response.FirstFailure is { } failure
-                ? throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied))
-            : response.Results is [SqlRows rows]
-                ? [.. Enumerable.Range(0, rows.Count).Select(row => ColumnOf(rows[row]))]
-            : [];
+            ? throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied))
+            : TableColumn.ReadAll(response);
     }
-
-    private static TableColumn ColumnOf(ReadOnlySpan<SqlValue> row) =>
-        new(row[0].Text, row[1].Text) { IsGenerated = row[2].Integer != 0 };
 
     private static string Describe(RowFile file, string path, ImportTarget target)
     {

@@ -11,7 +11,7 @@ internal enum ValueEncoding
 
     /// <summary>
     /// An encoding from which any JSON parser, including JavaScript's, can recover the exact SQLite value. See
-    /// <see cref="TaggedValue"/>.
+    /// <see cref="Sqlite.TaggedValue"/>.
     /// </summary>
     Lossless,
 }

@@ -71,7 +71,7 @@ internal sealed class TableRows : IDisposable
         for (int column = 0; column < _rows.ColumnCount; column++)
         {
             RawText.Write(output, column == 0 ? "" : ",");
-            RawText.Write(output, SqlLiteral.Of(_rows, column));
+            RawText.Write(output, SqlLiteral.ForScript(_rows, column));
         }
 
         RawText.Write(output, ");\n");

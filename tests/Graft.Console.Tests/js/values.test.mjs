@@ -115,7 +115,7 @@ test('JSON keeps all digits, and gives duplicate columns distinct names', () => 
         [blob, { $real: 'Infinity' }],
       ],
     ),
-    '[\n  {"a": 9223372036854775807, "a_2": 1.0},\n  {"a": "AP8=", "a_2": "Infinity"}\n]\n',
+    '[\n  {"a": 9223372036854775807, "a_2": 1.0},\n  {"a": {"$blob":"AP8="}, "a_2": {"$real":"Infinity"}}\n]\n',
   );
 });
 

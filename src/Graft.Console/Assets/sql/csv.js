@@ -8,7 +8,8 @@ import { quoteName } from './keywords.js';
  * @typedef {import('./rows.js').Table} Table
  * @typedef {import('./rows.js').Change} Change
  * @typedef {{ name: string, type: 'INTEGER' | 'REAL' | 'TEXT' }} Column
- * @typedef {{ columns: Column[], rows: (string | null)[][], hasCommas: boolean, notes: string[] }} Sheet
+ * @typedef {{ columns: Column[], rows: (string | null)[][], records: (string | null)[][], hasCommas: boolean,
+ *   notes: string[] }} Sheet `records`: the rows, including the empty ones.
  * `hasCommas`: the decimal separator is a comma. `notes`: which cells become NULL, or keep a column from being numeric.
  */
 
@@ -28,9 +29,12 @@ export function decode(bytes) {
 /** @param {string} text The first line holds the column names. @returns {Sheet} */
 export function readSheet(text) {
   const separator = separatorOf(text);
-  const [names = [], ...rows] = fieldsOf(text, separator);
+  const lines = fieldsOf(text, separator);
+  const [names = [], ...rest] = lines.slice(lines.findIndex(hasValues));
+  const records = rest.filter(row => hasValues(row) || row.length === names.length);
+  const rows = records.filter(hasValues);
   const long = rows.findIndex(row => row.length > names.length);
-  if (names.length === 0 || rows.length === 0) {
+  if (names.length === 0 || records.length === 0) {
     throw new Error('The file must contain a header line with column names and at least one row.');
   }
 
@@ -49,7 +53,21 @@ export function readSheet(text) {
     note && notes.push(`Column ${name} ${note}.`);
     return { name, type };
   });
-  return { columns, rows, hasCommas, notes };
+  return { columns, rows, records, hasCommas, notes };
+}
+
+/** @param {(string | null)[]} row */
+const hasValues = row => row.some(field => field !== null);
+
+/**
+ * Returns the rows to import. Empty rows count only if the file may be an export of a table that allows a row of NULLs.
+ * @param {Sheet} sheet @param {Table} [table]
+ */
+export function rowsOf({ columns, rows, records }, table) {
+  const stored = table?.columns.filter(column => !column.generated && !column.hidden);
+  return stored && columns.length >= stored.length && stored.every(each => !each.not_null && !each.key)
+    ? records
+    : rows;
 }
 
 /** @param {string} text The separator is the most frequent candidate in the first line, outside quotes. */
@@ -81,7 +99,7 @@ function fieldsOf(text, separator) {
     }
 
     if (isEnd || at >= text.length) {
-      row.some(field => field !== null) && rows.push(row);
+      rows.push(row);
       row = [];
     }
   }
@@ -132,22 +150,77 @@ function typeOf(fields, hasCommas) {
 }
 
 /**
+ * Returns the kind of values that an existing column takes, by the same rules as graft import.
+ * @param {string} declared The column's type. @param {Column['type']} found The type of the file's fields.
+ * @param {(string | null)[]} fields
+ */
+function kindFor(declared, found, fields) {
+  const isBoolean = (/** @type {string | null} */ field) => !field || missing.test(field) || booleanOf(field) !== null;
+  return /CHAR|CLOB|TEXT/i.test(declared)
+    ? 'TEXT'
+    : /BLOB|BYTEA|BINARY(?!_)/i.test(declared)
+      ? 'BLOB'
+      : /BOOL/i.test(declared) || (/INT/i.test(declared) && fields.every(isBoolean))
+        ? 'BOOLEAN'
+        : found === 'TEXT' && /INT|REAL|FLOA|DOUB|NUM|DEC|MONEY/i.test(declared)
+          ? 'NUMERIC'
+          : found;
+}
+
+/** @param {string} field */
+const booleanOf = field =>
+  /^\s*(t|true|y|yes|on)\s*$/i.test(field) ? '1' : /^\s*(f|false|n|no|off)\s*$/i.test(field) ? '0' : null;
+
+/**
+ * Converts a field to JSON. A blob becomes an array that contains its hexadecimal digits.
+ * @param {string} field @param {string} kind @param {boolean} hasCommas
+ */
+function jsonOf(field, kind, hasCommas) {
+  const text = JSON.stringify(field);
+  switch (kind) {
+    case 'TEXT':
+      return text;
+    case 'BLOB': {
+      const match = /^(?:x'([\da-f]*)'|\\x([\da-f]*))$/i.exec(field);
+      const hex = match?.[1] ?? match?.[2];
+      return hex !== undefined && hex.length % 2 === 0 ? `["${hex}"]` : text;
+    }
+
+    case 'BOOLEAN':
+      return booleanOf(field) ?? (field === '' || missing.test(field) ? 'null' : text);
+    case 'NUMERIC':
+      return /^[-+]?inf(inity)?$/i.test(field) ? `${field[0] === '-' ? '-' : ''}9e999` : text;
+    default:
+      return numberOf(field, hasCommas) ?? 'null';
+  }
+}
+
+/**
  * Returns the statements that import the rows.
  * @param {Sheet} sheet @param {string} name @param {Table} [table] The existing table with this name, if any.
  * @returns {Change[]}
  */
-export function storeSheet({ columns, rows, hasCommas }, name, table) {
-  const targets = columns.map(column => {
-    const same = table?.columns.find(each => each.name.toLowerCase() === column.name.toLowerCase());
-    if (table && (!same || same.generated)) {
+export function storeSheet(sheet, name, table) {
+  const rows = rowsOf(sheet, table);
+  const targets = sheet.columns.flatMap((column, at) => {
+    const same = table?.columns.find(each => each.name.trim().toLowerCase() === column.name.toLowerCase());
+    if (table && !same) {
       throw new Error(`Table ${table.name} has no writable column named ${column.name}.`);
     }
 
-    return same ? { name: same.name, type: /CHAR|CLOB|TEXT/i.test(same.type) ? 'TEXT' : column.type } : column;
+    const fields = rows.map(row => row[at] ?? null);
+    const type = same ? kindFor(same.type, column.type, fields) : column.type;
+    const values = fields.map(field => (field === null ? 'null' : jsonOf(field, type, sheet.hasCommas)));
+    return same?.generated ? [] : [{ name: (same ?? column).name, type, values }];
   });
-  const valueOf = (/** @type {string | null} */ field, /** @type {string} */ type) =>
-    field === null ? 'null' : type === 'TEXT' ? JSON.stringify(field) : (numberOf(field, hasCommas) ?? 'null');
-  const json = `[${rows.map(row => `[${targets.map(({ type }, i) => valueOf(row[i] ?? null, type)).join()}]`).join()}]`;
+  if (targets.length === 0) {
+    throw new Error('The file contains only generated columns.');
+  }
+
+  const json = `[${rows.map((_, row) => `[${targets.map(({ values }) => values[row]).join()}]`).join()}]`;
+  const selected = targets.map(({ type }, i) =>
+    type === 'BLOB' ? `coalesce(unhex(value ->> '$[${i}][0]'), value ->> ${i})` : `value ->> ${i}`,
+  );
   const change = (/** @type {string} */ sql, /** @type {string[]} */ parameters = []) => ({
     sql,
     parameters,
@@ -165,7 +238,7 @@ export function storeSheet({ columns, rows, hasCommas }, name, table) {
         ]),
     change(
       `INSERT INTO ${quoteName(table?.name ?? name)}(${targets.map(column => quoteName(column.name)).join(', ')})\n` +
-        `SELECT ${targets.map((_, i) => `value ->> ${i}`).join(', ')}\nFROM json_each(?)`,
+        `SELECT ${selected.join(', ')}\nFROM json_each(?)`,
       [json],
     ),
   ];

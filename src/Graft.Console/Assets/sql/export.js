@@ -4,6 +4,7 @@
 import { copy, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { plural } from '../core/format.js';
+import { knownTables } from './data.js';
 import { toCsv, toInsert, toJson, toMarkdown } from './formats.js';
 
 /**
@@ -42,9 +43,15 @@ export const formats = [
     name: 'INSERT',
     title: 'SQL INSERT statements',
     ending: 'sql',
-    write: ({ columns, rows }, table) => toInsert(columns, rows, table),
+    write: ({ columns, rows }, table) => toInsert(columns, rows, table, generatedColumns(table)),
   },
 ];
+
+/** @param {string} name */
+function generatedColumns(name) {
+  const table = knownTables().find(each => each.name.toLowerCase() === name.toLowerCase());
+  return (table?.columns ?? []).filter(column => column.generated).map(column => column.name);
+}
 
 /**
  * Renders a drop-down menu.

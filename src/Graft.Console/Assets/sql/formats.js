@@ -19,15 +19,15 @@ export function toCsv(columns, rows, { keepsFormulas = false } = {}) {
     const safe = isFormula ? `'${text}` : text;
     return safe === '' || /[",\r\n]|^\s|\s$/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
   };
-  const lines = [columns, ...rows].map(row =>
-    row.map(value => (value === null ? '' : field(textOf(value)))).join(','),
-  );
+  const cell = (/** @type {Value} */ value) =>
+    value === null ? '' : kindOf(value) === 'blob' ? `x'${textOf(value)}'` : field(textOf(value));
+  const lines = [columns, ...rows].map(row => row.map(cell).join(','));
   return `${lines.join('\r\n')}\r\n`;
 }
 
 /**
- * Formats rows as a JSON array of objects. Integers keep all their digits even if a reader would round them; blobs are
- * base64.
+ * Formats rows as a JSON array of objects. Integers keep all their digits even if a reader would round them. Blobs,
+ * infinities and invalid UTF-8 stay wrapped in an object, so that an import can tell them from text.
  * @param {string[]} columns
  * @param {Value[][]} rows
  */
@@ -45,11 +45,9 @@ function jsonOf(value) {
 
   return '$integer' in value
     ? value.$integer
-    : '$real' in value
-      ? /Infinity/.test(value.$real)
-        ? JSON.stringify(value.$real)
-        : value.$real
-      : JSON.stringify('$blob' in value ? value.$blob : textOf(value));
+    : '$real' in value && !/Infinity/.test(value.$real)
+      ? value.$real
+      : JSON.stringify(value);
 }
 
 /**
@@ -81,14 +79,17 @@ export function toMarkdown(columns, rows) {
  * @param {string[]} columns
  * @param {Value[][]} rows
  * @param {string} table
+ * @param {string[]} [generated] The table's generated columns, which accept no values.
  */
-export function toInsert(columns, rows, table) {
-  const head = `INSERT INTO ${quoteName(table)}(${unique(columns).map(quoteName).join(', ')}) VALUES\n`;
+export function toInsert(columns, rows, table, generated = []) {
+  const isStored = (/** @type {unknown} */ _, /** @type {number} */ i) => !generated.includes(columns[i]);
+  const names = unique(columns).filter(isStored).map(quoteName);
+  const head = `INSERT INTO ${quoteName(table)}(${names.join(', ')}) VALUES\n`;
   let text = '';
   for (let i = 0; i < rows.length; i += 500) {
     text += `${head}${rows
       .slice(i, i + 500)
-      .map(row => `(${row.map(literalOf).join(', ')})`)
+      .map(row => `(${row.filter(isStored).map(literalOf).join(', ')})`)
       .join(',\n')};\n`;
   }
 

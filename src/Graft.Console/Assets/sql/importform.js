@@ -6,7 +6,7 @@ import { ask, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { plural } from '../core/format.js';
 import { sentence } from '../core/api.js';
-import { decode, readSheet, storeSheet } from './csv.js';
+import { decode, readSheet, rowsOf, storeSheet } from './csv.js';
 import { writeChanges } from './data.js';
 
 /** The file size limit, low enough for a browser to hold several copies in memory. */
@@ -35,6 +35,7 @@ export async function importFile(tables) {
     }
   };
 
+  const count = () => plural(state.sheet ? rowsOf(state.sheet, target()).length : 0, 'row');
   const changes = () => (state.sheet ? storeSheet(state.sheet, state.name.trim(), target()) : []);
   const why = () => {
     try {
@@ -47,7 +48,7 @@ export async function importFile(tables) {
 
   const isDone = await ask({
     title: 'Import a CSV file',
-    action: () => (state.sheet ? `Import ${plural(state.sheet.rows.length, 'row')}` : 'Import'),
+    action: () => (state.sheet ? `Import ${count()}` : 'Import'),
     isWide: true,
     isReady: () => state.sheet !== null && state.name.trim() !== '' && why() === '',
     body: update => [
@@ -88,7 +89,7 @@ export async function importFile(tables) {
     ],
     act: async signal => {
       await writeChanges(changes(), signal);
-      tell(`Imported ${plural(state.sheet?.rows.length ?? 0, 'row')}`);
+      tell(`Imported ${count()}`);
     },
   });
   return isDone ? (target()?.name ?? state.name.trim()) : null;

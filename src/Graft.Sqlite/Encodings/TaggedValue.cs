@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Graft.Sqlite;
 
-namespace Graft.Server;
+namespace Graft.Sqlite;
 
 /// <summary>
 /// Values that JSON can't represent, each encoded as an object with one member. Requests use the same format as
