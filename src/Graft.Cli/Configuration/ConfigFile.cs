@@ -27,11 +27,14 @@ internal sealed class ConfigFile
     internal Dictionary<string, Dictionary<string, FoundSetting>> Contexts { get; } = new(StringComparer.Ordinal);
 
     /// <exception cref="FailureException">The file can't be read, or is invalid.</exception>
-    internal static ConfigFile Read(string path, string name)
+    internal static ConfigFile Read(string path, string name) => Parse(ReadText(path, name), name);
+
+    /// <exception cref="FailureException">The file can't be read.</exception>
+    internal static string ReadText(string path, string name)
     {
         try
         {
-            return Parse(File.ReadAllText(path), name);
+            return File.ReadAllText(path);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -58,6 +61,11 @@ internal sealed class ConfigFile
         catch (YamlException exception)
         {
             throw Failure.Usage($"{name}:{exception.Start.Line}: invalid YAML: {exception.Message.TrimEnd('.')}");
+        }
+        catch (InvalidOperationException)
+        {
+            // YamlDotNet's scanner reports some unclosed brackets in this way.
+            throw Failure.Usage($"{name}: invalid YAML: check for an unclosed bracket");
         }
 
         if (yaml.Documents is [{ RootNode: YamlMappingNode root }])

@@ -48,14 +48,14 @@ internal static class ContextEditor
         return Join(lines);
     }
 
-    private static YamlMappingNode? RootOf(string text)
+    internal static YamlMappingNode? RootOf(string text)
     {
         var yaml = new YamlStream();
         yaml.Load(new StringReader(text));
         return yaml.Documents is [{ RootNode: YamlMappingNode root }] ? root : null;
     }
 
-    private static (YamlNode Key, YamlNode Value)? Find(YamlMappingNode mapping, string name)
+    internal static (YamlNode Key, YamlNode Value)? Find(YamlMappingNode mapping, string name)
     {
         foreach ((YamlNode key, YamlNode value) in mapping.Children)
         {

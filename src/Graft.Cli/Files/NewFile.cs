@@ -1,3 +1,7 @@
+using System.Text;
+using Graft.Programs;
+using Graft.Supervisor;
+
 namespace Graft.Cli;
 
 /// <summary>Creates files atomically.</summary>
@@ -18,8 +22,15 @@ internal static class NewFile
     /// <param name="followsLink">
     /// Whether to keep an existing symbolic link and replace its target. Users often link their configuration files.
     /// </param>
+    /// <param name="keepsOwner">Whether a service that could read the old file must be able to read the new.</param>
     /// <exception cref="FailureException">The file can't be written.</exception>
-    internal static async Task ReplaceAsync(string path, string text, bool isSecret = false, bool followsLink = false)
+    internal static async Task ReplaceAsync(
+        string path,
+        string text,
+        bool isSecret = false,
+        bool followsLink = false,
+        bool keepsOwner = false
+    )
     {
         string target = (
             followsLink && File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null
@@ -35,6 +46,12 @@ internal static class NewFile
             await using (var writer = new StreamWriter(partial, Options(mode)))
             {
                 await writer.WriteAsync(text);
+            }
+
+            if (keepsOwner && FindOwnership(target) is { } old)
+            {
+                uint allowed = isSecret ? (uint)(OwnerOnly | UnixFileMode.GroupRead) : uint.MaxValue;
+                DatabaseOwnership.Apply(partial, old with { Mode = old.Mode & allowed });
             }
 
             File.Move(partial, target, overwrite: true);
@@ -96,6 +113,17 @@ internal static class NewFile
     /// <summary>Creates a file that only the owner can read.</summary>
     /// <param name="path">A path from <see cref="PartialOf"/>.</param>
     internal static FileStream CreatePrivate(string path) => new(path, Options(OwnerOnly));
+
+    // In a directory that others can write to, the old file's owner may be someone who must not read the new file.
+    private static FileOwnership? FindOwnership(string path) =>
+        OperatingSystem.IsLinux()
+        && SupervisorCommand.UnsupportedReason is null
+        && (File.GetUnixFileMode(Path.GetDirectoryName(path)!) & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite))
+            == 0
+        && Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus file)
+        && file.Kind == FileKind.Regular
+            ? file.Ownership
+            : null;
 
     private static FileStreamOptions Options(UnixFileMode mode)
     {

@@ -12,6 +12,7 @@ internal static class InitVerb
     private const string AuthorityKeyName = "ca-key.pem";
     private const string CertificateName = "node.pem";
     private const string KeyName = "node-key.pem";
+    private const string CopyName = "graft.yml.bak";
 
     internal static GraftVerb Build(VerbBuilder verbs)
     {
@@ -30,7 +31,12 @@ internal static class InitVerb
             HelpName = "host",
             AllowMultipleArgumentsPerToken = false,
         };
-        var force = new Option<bool>("--force") { Description = "Replace an existing graft.yml" };
+        var force = new Option<bool>("--force")
+        {
+            Description =
+                "Update an existing graft.yml, and keep its other settings. Without --secret or --cert, "
+                + "reset the file and save a copy",
+        };
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "Print the configuration file without writing any files",
@@ -57,10 +63,35 @@ internal static class InitVerb
                     each.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 ),
             ];
+            bool exists = File.Exists(path);
+            bool isUpdate = run.Typed.GetValue(secret) || names.Length > 0;
+            if (names.Length == 0 && run.Typed.GetValue(hosts) is { Length: > 0 })
+            {
+                throw Failure.Usage($"{hosts.Name} needs a host name or an address");
+            }
+
+            if (exists && !run.Typed.GetValue(force) && !run.Typed.GetValue(dryRun))
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"the file '{path}' already exists")
+                    {
+                        Facts =
+                        [
+                            isUpdate
+                                ? "use --force to update the file; its other settings are kept"
+                                : "use --force to overwrite the file",
+                        ],
+                        Outcome = Outcome.NotApplied,
+                    }
+                );
+            }
+
+            ExistingConfig? existing = exists && isUpdate ? new(path) : null;
             List<(string Name, string Text, bool IsSecret)> files = GenerateSecurityFiles(
                 targetDirectory,
                 run.Typed.GetValue(secret),
                 names,
+                existing,
                 run.Terminal.Time,
                 out Dictionary<Setting, string> values
             );
@@ -69,13 +100,21 @@ internal static class InitVerb
                 // Write absolute paths. Relative ones are resolved against the working directory, which could be
                 // anywhere.
                 string directory = Path.GetFullPath(targetDirectory.Length > 0 ? targetDirectory : ".");
-                values = values.ToDictionary(
-                    static each => each.Key,
-                    each => ContextEditor.Quote(Path.Join(directory, each.Value))
+                values = values.ToDictionary(static each => each.Key, each => Path.Join(directory, each.Value));
+            }
+
+            List<string> notes = [];
+            string text = existing?.With(values, notes)
+                ?? TextOf(values.ToDictionary(static each => each.Key, static each => ContextEditor.Quote(each.Value)));
+            if (exists && !isUpdate && ConfigFile.ReadText(path, path) is var old && old != text)
+            {
+                files.Add((CopyName, old, true));
+                notes.Add(
+                    $"this resets all settings; the previous file becomes {Path.Join(targetDirectory, CopyName)}"
                 );
             }
 
-            string text = TextOf(values);
+            notes.ForEach(run.Inform);
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(run.IsJson ? ToJson(path, files, isDryRun: true) : text);
@@ -84,17 +123,6 @@ internal static class InitVerb
                         + $"{path}{string.Concat(files.Select(static file => $", {file.Name}"))}"
                 );
                 return 0;
-            }
-
-            if (File.Exists(path) && !run.Typed.GetValue(force))
-            {
-                throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the file '{path}' already exists")
-                    {
-                        Facts = ["use --force to overwrite the file"],
-                        Outcome = Outcome.NotApplied,
-                    }
-                );
             }
 
             foreach (
@@ -111,15 +139,22 @@ internal static class InitVerb
 
             foreach ((string name, string content, bool isSecret) in files)
             {
-                await NewFile.ReplaceAsync(Path.Join(targetDirectory, name), content, isSecret);
+                await NewFile.ReplaceAsync(Path.Join(targetDirectory, name), content, isSecret, keepsOwner: exists);
             }
 
-            await NewFile.ReplaceAsync(path, text);
+            bool isChanged = text != existing?.Text;
+            if (isChanged)
+            {
+                // An updated file is never a link, so followsLink only keeps its permissions.
+                await NewFile.ReplaceAsync(path, text, followsLink: existing is not null, keepsOwner: exists);
+            }
+
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? ToJson(path, files, isDryRun: false)
                     : string.Concat(files.Select(file => $"wrote {Path.Join(targetDirectory, file.Name)}\n"))
-                        + $"wrote {path}; used by nodes started in that directory, and by commands with --config\n"
+                        + (isChanged ? "wrote" : "kept")
+                        + $" {path}; used by nodes started in that directory, and by commands with --config\n"
             );
             run.Inform(
                 targetDirectory.Length > 0
@@ -170,13 +205,14 @@ internal static class InitVerb
         string directory,
         bool hasSecret,
         string[] hosts,
+        ExistingConfig? existing,
         TimeProvider time,
         out Dictionary<Setting, string> values
     )
     {
         List<(string, string, bool)> files = [];
         values = [];
-        if (hasSecret)
+        if (hasSecret && existing?.FindOther(SettingCatalog.SecretFile, SecretName) is null)
         {
             values[SettingCatalog.SecretFile] = SecretName;
             if (!ExistsAsRegularFile(Path.Join(directory, SecretName)))
@@ -205,12 +241,41 @@ internal static class InitVerb
                 );
             }
 
-            values[SettingCatalog.Authority] = AuthorityName;
+            if (existing?.FindOther(SettingCatalog.Authority, AuthorityName) is { } trusted)
+            {
+                ThrowIfUntrusted(authority, trusted, directory);
+            }
+            else
+            {
+                values[SettingCatalog.Authority] = AuthorityName;
+            }
+
             values[SettingCatalog.Certificate] = CertificateName;
             values[SettingCatalog.Key] = KeyName;
         }
 
         return files;
+    }
+
+    // The other nodes would reject a certificate from another CA. The trusted file may be a bundle of several.
+    private static void ThrowIfUntrusted(string authority, string trusted, string directory)
+    {
+        string bundle = ConfigFile.ReadText(trusted, trusted).ReplaceLineEndings("");
+        if (!bundle.Contains(authority.ReplaceLineEndings(""), StringComparison.Ordinal))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"the configuration trusts another certificate authority: {trusted}")
+                {
+                    Facts =
+                    [
+                        $"copy its certificate to {Path.Join(directory, AuthorityName)} and its key to "
+                            + $"{Path.Join(directory, AuthorityKeyName)}, or remove the setting ca to switch "
+                            + "authorities",
+                    ],
+                    Outcome = Outcome.NotApplied,
+                }
+            );
+        }
     }
 
     // Returns whether the file exists. Rejects a symbolic link, because another user could have created the link and
