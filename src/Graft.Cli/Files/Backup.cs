@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Graft.Network;
+using Graft.Pages;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -65,7 +66,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             LocalDatabase database = application is not null
                 ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
-            File.Move(partial, path, replaces);
+            SqliteFiles.Place(partial, path, replaces);
 
             // A stale read may have been served by a node that is ahead of the one that sent the copy.
             ulong contained = Math.Max(copied ?? 0, isStale ? 0 : index);
@@ -86,15 +87,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         }
         finally
         {
-            if (File.Exists(partial))
-            {
-                File.Delete(partial);
-            }
+            SqliteFiles.Delete(partial);
         }
     }
 
     /// <exception cref="FailureException">
-    /// The path is a directory, or the file exists and may not be overwritten.
+    /// The path is a directory, or the file or one of SQLite's sidecar files exists and may not be overwritten.
     /// </exception>
     internal static void ThrowIfExists(
         string path,
@@ -111,6 +109,21 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, $"the file '{path}' already exists") { Facts = [advice] }
+            );
+        }
+
+        if (SqliteFiles.FindConflict(path, replaces) is { } conflict)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"can't write '{path}'")
+                {
+                    Facts =
+                    [
+                        conflict,
+                        "choose another path, or stop the programs that use the database and move its -wal, -shm and "
+                            + "-journal files away; they may contain its latest writes",
+                    ],
+                }
             );
         }
     }

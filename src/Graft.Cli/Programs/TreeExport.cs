@@ -1,4 +1,5 @@
 using Graft.DatabasePages;
+using Graft.Pages;
 using Graft.Programs;
 
 namespace Graft.Cli;
@@ -38,7 +39,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
                 ?? throw Refused($"at this restore point, {error}");
             string partial = scratch.PathOf("restored.db");
             LocalDatabase database = WriteDatabase(run, tree, TreePath.Of(name), partial, cancellationToken);
-            System.IO.File.Move(partial, path);
+            SqliteFiles.Place(partial, path, replaces: false);
             return new TreeExport(database with { Path = path }, name, Totals: null);
         }
 
@@ -102,7 +103,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
                     run.Inform($"only the page checksums of {item.Path} were verified: {reason}");
                 }
 
-                System.IO.File.Delete(copy);
+                SqliteFiles.Delete(copy);
                 continue;
             }
 

@@ -1,4 +1,5 @@
 using Graft.DatabasePages;
+using Graft.Pages;
 using Graft.Programs;
 
 namespace Graft.Cli;
@@ -101,7 +102,7 @@ internal static class TreeFiles
         {
             WriteFile(item, copy, cancellationToken);
             _ = LocalDatabase.CheckExternal(copy, library, item.Path.ToString(), onCorrupt);
-            File.Delete(copy);
+            SqliteFiles.Delete(copy);
         }
     }
 
@@ -144,7 +145,7 @@ internal static class TreeFiles
                 };
             }
 
-            File.Delete(copy);
+            SqliteFiles.Delete(copy);
         }
     }
 }

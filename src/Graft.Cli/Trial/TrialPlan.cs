@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Graft.Network;
+using Graft.Pages;
 using Graft.Programs;
 using Graft.Supervisor;
 
@@ -88,7 +89,7 @@ internal sealed class TrialPlan
 
     /// <summary>Whether the nodes replicate the file with this real path, or the database that it belongs to.</summary>
     internal bool IsReplicated(string path) =>
-        _databases.Any(database => ProgramDatabase.SidecarSuffixes.Append("").Any(suffix => path == database + suffix))
+        _databases.Any(database => SqliteFiles.SidecarSuffixes.Append("").Any(suffix => path == database + suffix))
         || _roots.Any(root =>
             TrialCopy.Inside(root.Path, path) is { } relative
             && !_excludes.IsExcludedInTree(Encoding.UTF8.GetBytes($"{root.Name}/{relative}"), isDirectory: false)

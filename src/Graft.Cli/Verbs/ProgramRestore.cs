@@ -380,7 +380,9 @@ internal sealed class ProgramRestore(
 
         string path = run.Typed.GetValue(flags.Copy)
             ?? string.Create(CultureInfo.InvariantCulture, $"before-{target.Index}{(database is null ? "" : ".db")}");
-        TreeFiles.ThrowIfExists(path, "use --safety-copy to choose another path; nothing was changed");
+        const string Advice = "use --safety-copy to choose another path; nothing was changed";
+        TreeFiles.ThrowIfExists(path, Advice);
+        Backup.ThrowIfExists(path, replaces: false, Advice);
         return path;
     }
 

@@ -171,7 +171,7 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
     // The transaction has the database's whole contents. SQLite would apply an older journal or WAL to them.
     private TreeNode AddDatabase(TreePath path)
     {
-        foreach (string suffix in PageSource.SidecarSuffixes)
+        foreach (string suffix in SqliteFiles.SidecarSuffixes)
         {
             if (View.Find(TreePath.Of($"{path}{suffix}")) is { Kind: TreeEntryKind.File } sidecar)
             {

@@ -1,3 +1,4 @@
+using Graft.Pages;
 using Graft.Storage;
 
 namespace Graft.DatabasePages;
@@ -6,9 +7,6 @@ namespace Graft.DatabasePages;
 /// <param name="image">The tree, which is disposed with this object.</param>
 internal sealed class PageSource(TreeImage image) : IDisposable
 {
-    /// <summary>The suffixes of the files that SQLite keeps next to a database.</summary>
-    internal static readonly string[] SidecarSuffixes = ["-wal", "-shm", "-journal"];
-
     /// <summary>The number of the latest run, or zero if there has been none.</summary>
     internal ulong Run => image.View.Run.Number;
 
@@ -41,7 +39,7 @@ internal sealed class PageSource(TreeImage image) : IDisposable
     /// <inheritdoc cref="MakeFile(string, string, CancellationToken)"/>
     internal bool MakeFile(string database, IDisk disk, string name, CancellationToken cancellation)
     {
-        foreach (string file in SidecarSuffixes.Select(end => name + end).Prepend(name))
+        foreach (string file in SqliteFiles.SidecarSuffixes.Select(end => name + end).Prepend(name))
         {
             disk.DeleteIfExists(file);
         }

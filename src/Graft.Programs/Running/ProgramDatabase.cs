@@ -7,9 +7,6 @@ namespace Graft.Programs;
 /// <param name="Path">The path on this machine.</param>
 internal sealed record ProgramDatabase(string Name, string Path)
 {
-    /// <summary>The suffixes of the sidecar files that SQLite keeps next to a database.</summary>
-    internal static readonly string[] SidecarSuffixes = ["-wal", "-shm", "-journal"];
-
     /// <summary>The full path with symbolic links resolved. SQLite creates the WAL next to this path.</summary>
     internal string RealPath => PhysicalPath.Resolve(Path);
 

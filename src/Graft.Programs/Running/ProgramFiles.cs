@@ -221,7 +221,7 @@ internal sealed class ProgramFiles : IDisposable
             return false;
         }
 
-        Delete(path);
+        SqliteFiles.Delete(path);
         File.Delete(RecordPathOf(name));
         return true;
     }
@@ -284,13 +284,6 @@ internal sealed class ProgramFiles : IDisposable
 
     private static bool HasData(string path) =>
         Array.Exists(["", "-wal", "-journal"], suffix => new FileInfo(path + suffix) is { Exists: true, Length: > 0 });
-
-    // Delete the main file last, because a leftover WAL would look like data that the cluster lacks.
-    private static void Delete(string path)
-    {
-        Array.ForEach(ProgramDatabase.SidecarSuffixes, suffix => File.Delete(path + suffix));
-        File.Delete(path);
-    }
 
     // Returns whether the main file can be used as it is. It must not share its contents with a hard-linked backup, and
     // this process must be allowed to change its mode. A WAL or its index may belong to an outside connection, which
@@ -386,13 +379,13 @@ internal sealed class ProgramFiles : IDisposable
         ulong? old = ContentDigest.Compute(path, hashes, cancellation, (number, page) =>
             checksum = unchecked(checksum + PageHash.Of(number, page))
         );
-        bool isHalfMoved = SetAsideFiles.IsHalfMoved(path, SuffixOf(database));
+        bool isHalfMoved = _aside.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
         FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
         if (old is { } digest && !mustKeep && IsCurrent(database, source, checksum))
         {
-            Array.ForEach(ProgramDatabase.SidecarSuffixes, suffix => File.Delete(path + suffix));
+            SqliteFiles.DeleteSidecars(path);
             DatabaseOwnership.Apply(path, ownership);
             content.Begin(digest, hashes);
             MarkKnown(database);
@@ -404,7 +397,7 @@ internal sealed class ProgramFiles : IDisposable
         if (!mustKeep)
         {
             // Delete the old file first, so that the disk doesn't need space for both files.
-            Delete(path);
+            SqliteFiles.Delete(path);
         }
 
         // Build the file under a temporary name. Otherwise a crash could leave an incomplete database that the next
@@ -420,10 +413,10 @@ internal sealed class ProgramFiles : IDisposable
                 MoveAside(database);
             }
 
-            Delete(path);
+            SqliteFiles.Delete(path);
             MarkKnown(database);
             content.Save();
-            File.Move(fresh, path);
+            SqliteFiles.Place(fresh, path, replaces: false);
         }
         finally
         {

@@ -1,4 +1,5 @@
 using Graft.DatabasePages;
+using Graft.Pages;
 
 namespace Graft.Programs;
 
@@ -21,6 +22,7 @@ internal sealed class SetAsideFiles(string home)
 
     // A file that lists the paths of the files that were moved aside, one per line. The line of a saved copy has more
     // fields, separated by NUL characters: the path of its database, and "imported" once the import has completed.
+    // A line that starts with NUL records that the move to its path has completed.
     private readonly string _list = Path.Join(home, "program-files-aside");
 
     /// <summary>The files that were moved aside and still exist.</summary>
@@ -104,7 +106,7 @@ internal sealed class SetAsideFiles(string home)
     }
 
     /// <summary>Whether a crash interrupted a move, so that the WAL was moved but the main file wasn't.</summary>
-    internal static bool IsHalfMoved(string path, string suffix) => File.Exists(NextName(path, suffix) + "-wal");
+    internal bool IsHalfMoved(string path, string suffix) => File.Exists(NextName(path, suffix) + "-wal");
 
     /// <summary>Moves a database aside, including the WAL and journal.</summary>
     internal SetAsideFile Move(string path, string suffix)
@@ -113,7 +115,7 @@ internal sealed class SetAsideFiles(string home)
         File.AppendAllLines(_list, [aside]);
 
         // Move the WAL first. A main file that was moved without the WAL would lack the latest transactions.
-        foreach (string sidecar in ProgramDatabase.SidecarSuffixes.Where(sidecar => File.Exists(path + sidecar)))
+        foreach (string sidecar in SqliteFiles.SidecarSuffixes.Where(sidecar => File.Exists(path + sidecar)))
         {
             File.Move(path + sidecar, aside + sidecar);
         }
@@ -128,6 +130,7 @@ internal sealed class SetAsideFiles(string home)
             File.Create(aside).Dispose();
         }
 
+        File.AppendAllLines(_list, [$"\0{aside}"]);
         return new SetAsideFile(aside, CopyOf: null);
     }
 
@@ -146,7 +149,7 @@ internal sealed class SetAsideFiles(string home)
         {
             Write(draft, database, cancellation);
             SetAsideFile saved = Record(new SetAsideFile(aside, path));
-            File.Move(draft, aside);
+            SqliteFiles.Place(draft, aside, replaces: false);
             return saved;
         }
         finally
@@ -186,18 +189,23 @@ internal sealed class SetAsideFiles(string home)
     }
 
     // Returns the first free name. A name is taken if that file exists, or if the move would overwrite a sidecar file
-    // such as the WAL.
-    private static string NextName(string path, string suffix)
+    // such as the WAL. Sidecar files that remain from a deleted database take the name too.
+    private string NextName(string path, string suffix)
     {
         string aside = path + suffix;
-        for (int number = 2; File.Exists(aside) || Array.Exists(ProgramDatabase.SidecarSuffixes, Collides); number++)
+        for (int number = 2; File.Exists(aside) || Array.Exists(SqliteFiles.SidecarSuffixes, Collides); number++)
         {
             aside = $"{path}{suffix}-{number}";
         }
 
         return aside;
 
-        bool Collides(string sidecar) => File.Exists(path + sidecar) && File.Exists(aside + sidecar);
+        bool Collides(string sidecar) =>
+            File.Exists(aside + sidecar) && (File.Exists(path + sidecar) || suffix == Replaced || WasMoved());
+
+        bool WasMoved() =>
+            File.Exists(_list)
+            && File.ReadLines(_list).LastOrDefault(line => line.TrimStart('\0') == aside) is ['\0', ..];
     }
 }
 

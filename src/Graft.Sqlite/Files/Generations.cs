@@ -28,7 +28,7 @@ internal sealed class Generations
     private const int Digits = 16;
 
     // The suffixes of the database file and its companion files.
-    private static readonly string[] FileSuffixes = ["", "-wal", "-shm", "-journal"];
+    private static readonly string[] FileSuffixes = ["", .. SqliteFiles.SidecarSuffixes];
 
     private readonly string _directory;
     private readonly IDisk _disk;

@@ -35,6 +35,22 @@ public sealed class RestoreCommandTests : IDisposable
         Assert.DoesNotContain(".restore", alert, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_database_is_not_moved_next_to_the_WAL_of_a_deleted_one()
+    {
+        string database = Path.Join(_folder, "shop.db");
+        var aside = new SetAsideFiles(_folder);
+        File.WriteAllText(database, "first");
+        File.WriteAllText(database + "-wal", "commits");
+        File.Delete(aside.Move(database, SetAsideFiles.NotReplicated).Path);
+        File.WriteAllText(database, "second");
+
+        SetAsideFile moved = aside.Move(database, SetAsideFiles.NotReplicated);
+
+        Assert.False(File.Exists(moved.Path + "-wal"));
+        Assert.Equal([moved], aside.Find());
+    }
+
     [Theory]
     [InlineData("shop.db", true, "adopted")]
     [InlineData("shop.db", false, "current")]
