@@ -24,4 +24,7 @@ internal enum RestoreObstacle
 
     /// <summary>Entries or a base snapshot that the restore point requires are missing.</summary>
     Missing,
+
+    /// <summary>Because of a recovery from quorum loss, the restore point belongs to no epoch or to several.</summary>
+    Recovery,
 }

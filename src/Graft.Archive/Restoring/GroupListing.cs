@@ -37,6 +37,17 @@ internal sealed record GroupListing(
             Heartbeats = [.. found.Heartbeats.Where(each => each.Group == group)],
         };
 
+    /// <summary>Omits the objects of all other epochs.</summary>
+    internal GroupListing Only(Epoch epoch) =>
+        new(
+            [.. Histories.Where(each => each.Epoch == epoch)],
+            UnreadableTails,
+            [.. Unfinished.Where(each => each.Epoch == epoch)]
+        )
+        {
+            Heartbeats = [.. Heartbeats.Where(each => each.Epoch == epoch)],
+        };
+
     /// <summary>Whether the newest point lacks an object whose upload may still be in progress.</summary>
     internal bool MayAwaitUpload(DateTimeOffset now) =>
         LastRestorable is { } last

@@ -110,9 +110,13 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     {
         _listed ??= await source.ReadAsync(cancellation);
         _clock = restorePoint.Time is { } requested ? new(requested) : null;
+        restorePoint = restorePoint with { Epoch = restorePoint.Epoch ?? source.Epoch };
+        EpochTimeline? timeline = restorePoint is { Time: not null, Epoch: null }
+            ? await EpochTimeline.ReadAsync(source, _listed, time.GetUtcNow(), cancellation)
+            : null;
 
         // The end is fixed by the first listing, so that it doesn't recede when objects turn out to be unreadable.
-        var planner = new RestorePlanner(restorePoint, _listed, time.GetUtcNow());
+        var planner = new RestorePlanner(restorePoint, _listed, time.GetUtcNow(), timeline);
         while (true)
         {
             (_history, RestorePlan plan, bool canResume) = planner.Plan(Usable(), Reached(), _cause);
@@ -158,7 +162,10 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
             catch (Exception exception) when (FallbackFor(exception) is { } earlier && !(earlier >= restorePoint.Last))
             {
                 reason ??= exception;
-                restorePoint = RestorePoint.After(earlier);
+                restorePoint = RestorePoint.After(earlier) with
+                {
+                    Epoch = (exception as RestorePointUnavailableException)?.EarlierEpoch ?? _history?.Epoch,
+                };
                 if (exception is not RestorePointUnavailableException || _clock is not null)
                 {
                     await DisposeAsync();

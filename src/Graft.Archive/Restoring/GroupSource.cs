@@ -30,6 +30,9 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     /// <summary>Whether that wait also covers entries that a later base snapshot makes unnecessary.</summary>
     internal bool NeedsWholeLog { get; init; }
 
+    /// <summary>If set, listings contain only this epoch, and every restore point refers to it.</summary>
+    internal Epoch? Epoch { get; init; }
+
     /// <summary>Lists the group's histories, newest epoch first.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the key is missing.</exception>
     internal async Task<IReadOnlyList<GroupHistory>> ListAsync(CancellationToken cancellation) =>
@@ -120,7 +123,7 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
             throw locked;
         }
 
-        return GroupListing.Of(found with { Heartbeats = heartbeats }, Group) with
+        GroupListing listing = GroupListing.Of(found with { Heartbeats = heartbeats }, Group) with
         {
             UnreadableTails =
             [
@@ -128,5 +131,6 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
                 .. unread.Select(tail => ArchiveException.NotFound(Store.Location, $"{tail}")),
             ],
         };
+        return Epoch is { } epoch ? listing.Only(epoch) : listing;
     }
 }

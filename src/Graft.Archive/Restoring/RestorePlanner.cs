@@ -6,15 +6,18 @@ namespace Graft.Archive;
 /// <param name="restorePoint">The restore point.</param>
 /// <param name="listing">The listing at the start of the restore, which determines where the archive ends.</param>
 /// <param name="now">The current time.</param>
-internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing listing, DateTimeOffset now)
+/// <param name="timeline">The periods of the epochs, or null to derive them from the listing.</param>
+internal sealed class RestorePlanner(
+    RestorePoint restorePoint,
+    GroupListing listing,
+    DateTimeOffset now,
+    EpochTimeline? timeline = null
+)
 {
-    // Only the newest epoch determines the end, so a verifier needn't list the earlier ones.
-    private readonly GroupHistory? _newest = listing.Histories.FirstOrDefault(static each => each.Known is not null);
-    private readonly ArchiveException? _laterWrites = listing.FindLaterWrites(now);
+    private readonly EpochTimeline _timeline = timeline ?? EpochTimeline.Of(listing, now);
+    private readonly GroupHistory[] _listed = [.. listing.Histories.Where(static each => each.Known is not null)];
 
-    private bool IsNewest => restorePoint == RestorePoint.Newest;
-
-    private LogIndex? End => _newest?.Known?.Last;
+    private bool IsNewest => restorePoint is { Last: null, Time: null };
 
     /// <summary>Finds the objects to read.</summary>
     /// <param name="histories">The usable objects, newest epoch first.</param>
@@ -29,50 +32,108 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
         ArchiveException? cause
     )
     {
-        RestorePoint goal = IsNewest && End is { } end ? RestorePoint.After(end) : restorePoint;
-        if (reached is not null && Array.Find(histories, each => each.Epoch == reached.Name.Epoch) is { } same)
+        if (_listed.Length == 0)
+        {
+            throw Unavailable(
+                histories,
+                new(null, RestoreObstacle.NotYet),
+                cause ?? listing.FindLaterWrites(now),
+                IsNewest
+            );
+        }
+
+        // The first listing determines the epoch, so that unreadable objects never lead to another epoch's state.
+        GroupHistory listed = FindEpoch(histories);
+        IndexRange known = listed.Known!.Value;
+        ArchiveException? laterWrites = (IsNewest ? listing : listing.Only(listed.Epoch)).FindLaterWrites(now);
+        GroupHistory history = Array.Find(histories, each => each.Epoch == listed.Epoch)
+            ?? new(listed.Group, listed.Epoch, [], [], []);
+        RestorePoint goal = IsNewest ? RestorePoint.After(known.Last) : restorePoint;
+        if (reached is not null && reached.Name.Epoch == history.Epoch)
         {
             // The replay has omitted the skipped entries, so no marker invalidates its state.
-            var rest = new GroupHistory(same.Group, same.Epoch, same.Pieces, [reached], skips: []);
-            if (goal.PlanIn(rest).Plan is { } further && further.Base == reached && !LacksEnd(same, further))
+            var rest = new GroupHistory(history.Group, history.Epoch, history.Pieces, [reached], skips: []);
+            if (goal.PlanIn(rest).Plan is { } further && further.Base == reached && !LacksEnd(further))
             {
-                return (same, further, CanResume: true);
+                return (history, further, CanResume: true);
             }
         }
 
-        RestorePlanResult result = new(Plan: null, RestoreObstacle.NotYet);
-        foreach (GroupHistory history in histories.Where(static each => each.Known is not null))
+        RestorePlanResult result = goal.PlanIn(history);
+        bool isEndLost = IsNewest;
+        GroupHistory[] earlier = Array.FindAll(histories, each => each.Epoch.Number < history.Epoch.Number);
+        if (result.Plan is { } plan)
         {
-            result = goal.PlanIn(history);
-            if (result.Plan is { } plan)
+            if (!LacksEnd(plan))
             {
-                if (!LacksEnd(history, plan))
-                {
-                    return (history, plan, CanResume: false);
-                }
-
-                var lost = new IndexRange(plan.Last.Next, LogIndex.Max(plan.Last.Next, End ?? default));
-                throw Unavailable(
-                    histories,
-                    new(null, RestoreObstacle.Missing, new(lost, [], null, null)),
-                    cause,
-                    true
-                );
+                return (history, plan, CanResume: false);
             }
 
-            // An earlier epoch may cover a point that is too old for this one.
-            if (result.Obstacle != RestoreObstacle.TooOld)
-            {
-                break;
-            }
+            result = MissingFrom(plan.Last.Next, LogIndex.Max(plan.Last.Next, known.Last));
+            isEndLost = listed == _listed[0];
+        }
+        else if (result.Obstacle == RestoreObstacle.TooOld && earlier.Length > 0)
+        {
+            result = MissingFrom(known.First, known.First);
         }
 
-        throw Unavailable(histories, result, cause, IsNewest);
+        throw Unavailable([history, .. earlier], result, cause ?? laterWrites, isEndLost);
+
+        // Returns whether a plan that is meant to include all archived writes would leave some out.
+        bool LacksEnd(RestorePlan planned) =>
+            (IsNewest || planned.IsEnd) && (planned.Last < known.Last || laterWrites is not null);
     }
 
-    // Returns whether a plan that is meant to include all archived writes would leave some out.
-    private bool LacksEnd(GroupHistory history, RestorePlan plan) =>
-        (IsNewest || plan.IsEnd) && (history.Epoch != _newest?.Epoch || plan.Last < End || _laterWrites is not null);
+    private static RestorePlanResult MissingFrom(LogIndex first, LogIndex last) =>
+        new(null, RestoreObstacle.Missing, new(new(first, last), [], null, null));
+
+    private GroupHistory FindEpoch(GroupHistory[] usable)
+    {
+        if (restorePoint.Epoch is { } chosen)
+        {
+            return Array.Find(_listed, each => each.Epoch == chosen) ?? throw Undecided(usable, fallback: null);
+        }
+
+        if (restorePoint.Time is { } time)
+        {
+            Epoch[] inUse = _timeline.InUseAt(time);
+            if (inUse is [var only] && Array.Find(_listed, each => each.Epoch == only) is { } found)
+            {
+                return found;
+            }
+
+            // A time before everything in the archive is too old, whichever epoch it belongs to.
+            return Array.TrueForAll(_listed, each => each.PlanTo(time).Obstacle == RestoreObstacle.TooOld)
+                ? _listed[^1]
+                : throw Undecided(usable, inUse.Length > 1 ? null : _timeline.LastBefore(time));
+        }
+
+        if (restorePoint.Last is not { } last)
+        {
+            // Only the newest epoch determines the end, so a verifier needn't list the earlier ones.
+            return _timeline.HasLaterSibling(_listed[0].Epoch) ? throw Undecided(usable, fallback: null) : _listed[0];
+        }
+
+        GroupHistory[] containing = Array.FindAll(_listed, each => each.Known!.Value.Contains(last));
+        if (containing.Length > 0)
+        {
+            return containing.Length > 1 && restorePoint.MustBeUnique
+                ? throw Undecided(usable, fallback: null)
+                : containing[0];
+        }
+
+        GroupHistory? preceding = Array.Find(_listed, each => each.Known?.Last < last);
+        return preceding is null || preceding == _listed[0]
+            ? preceding ?? _listed[^1]
+            : throw Undecided(usable, preceding.Epoch);
+    }
+
+    // The fallback is the epoch whose last state certainly precedes the restore point.
+    private RestorePointUnavailableException Undecided(GroupHistory[] usable, Epoch? fallback) =>
+        new(Array.FindAll(usable, each => each.Epoch == fallback), new(null, RestoreObstacle.Recovery), cause: null)
+        {
+            Epochs = _timeline.Restorable(usable),
+        };
 
     private Exception Unavailable(
         GroupHistory[] histories,
@@ -82,13 +143,12 @@ internal sealed class RestorePlanner(RestorePoint restorePoint, GroupListing lis
     )
     {
         // A tail can't contain entries that were written after the tail.
-        cause ??= _laterWrites
-            ?? listing.UnreadableTails.LastOrDefault(each =>
-                !(
-                    ObjectName.Parse(each.Object ?? "") is TailName tail
-                    && result.Missing?.After - tail.Time > ClockCheck.Tolerance
-                )
-            );
+        cause ??= listing.UnreadableTails.LastOrDefault(each =>
+            !(
+                ObjectName.Parse(each.Object ?? "") is TailName tail
+                && result.Missing?.After - tail.Time > ClockCheck.Tolerance
+            )
+        );
         var unavailable = new RestorePointUnavailableException(histories, result, cause) { IsEndLost = isEndLost };
         return cause is { Error: ArchiveError.WrongKey or ArchiveError.Newer } && unavailable.Earlier is null
             ? cause

@@ -75,6 +75,7 @@ internal sealed record WriteSearch(string Text, DateTimeOffset Since)
         return new(writes, matches.Count(match => !fates.Ineffective.Contains(match)), gaps, later, scan.Unread)
         {
             LateStart = FindLateStart(scan.Histories, firstTime),
+            BeforeRecovery = scan.Histories.Skip(1).Max(static each => each.Known?.Last),
         };
     }
 
@@ -132,12 +133,18 @@ internal sealed record WriteSearchResult(
     /// </summary>
     internal string? LateStart { get; init; }
 
+    /// <summary>The last archived entry before the latest recovery from quorum loss, if any.</summary>
+    internal LogIndex? BeforeRecovery { get; init; }
+
     internal bool IsComplete => Gaps.Count == 0 && LaterWrites is null;
 
     /// <summary>Sentences that say what wasn't searched, and why.</summary>
     internal IEnumerable<string> Warnings =>
         [
             .. LateStart is { } start ? [start] : Array.Empty<string>(),
+            .. BeforeRecovery is { } last && Writes.Any(write => write.Index <= last.Value)
+                ? [$"Entries up to {last.Value} precede a recovery from quorum loss, which may have discarded them."]
+                : Array.Empty<string>(),
             .. Unread
                 .Where(each => each != LaterWrites && (Gaps.Count > 0 || each.Error != ArchiveError.WrongKey))
                 .Select(static each => each.Message),

@@ -5,7 +5,10 @@ namespace Graft.Archive;
 /// <summary>
 /// Uploads the leader's heartbeats, which distinguish an idle cluster from one that stopped archiving.
 /// </summary>
-/// <remarks>Not thread-safe.</remarks>
+/// <remarks>
+/// After a recovery from quorum loss, the first heartbeat is sent at once and never deleted, because it records when
+/// the epoch began (<see cref="EpochTimeline"/>). Not thread-safe.
+/// </remarks>
 internal sealed class HeartbeatSender(ArchiveLocation archive, IArchivedGroup group, TimeProvider time, Uptime clock)
 {
     // Heartbeats accumulate in a store that forbids deletion.
@@ -13,7 +16,7 @@ internal sealed class HeartbeatSender(ArchiveLocation archive, IArchivedGroup gr
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(5);
 
-    private TimeSpan _next = clock.Now + Interval;
+    private TimeSpan _next = clock.Now + (group.Epoch.Number > 1 ? TimeSpan.Zero : Interval);
     private (DateTimeOffset Time, LogIndex Committed)? _pending;
 
     /// <summary>Uploads a heartbeat if one is due, once all earlier writes are uploaded.</summary>
@@ -50,7 +53,7 @@ internal sealed class HeartbeatSender(ArchiveLocation archive, IArchivedGroup gr
         List<StoredObject> earlier = await archive.Store.ListAllAsync(name.Prefix, cancellation);
         using var writer = new ObjectWriter(name, archive.Keys);
         await archive.Store.PutAsync(name.ToString(), writer.Complete(), cancellation);
-        foreach (StoredObject each in earlier.TakeLast(DeletionsMax))
+        foreach (StoredObject each in earlier.Skip(name.Epoch.Number > 1 ? 1 : 0).TakeLast(DeletionsMax))
         {
             if (ObjectName.Parse(each.Name) is HeartbeatName other && other != name && other.Index <= name.Index)
             {

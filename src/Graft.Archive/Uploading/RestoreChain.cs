@@ -91,14 +91,14 @@ internal sealed class RestoreChain
         Range is not { } range ? null
         : History.Pieces is [{ First.Value: 1 } first, ..] && range.First.Value == 1
             ? checks.Find(first.Object.ToString())?.FirstTime ?? first.Time
-        : History.Bases.FirstOrDefault(each => each.Last >= range.First)?.Name.Time;
+        : InEpoch(History.Bases.FirstOrDefault(each => each.Last >= range.First)?.Name.Time);
 
     /// <summary>Returns the time of the newest restore point.</summary>
     internal DateTimeOffset? FindUntil() =>
         Plan?.Log.Select(static each => each.Piece.Time).LastOrDefault(static time => time.Year > 1)
             is { Year: > 1 } last
             ? last
-            : Plan?.Base?.Name.Time;
+            : InEpoch(Plan?.Base?.Name.Time);
 
     /// <summary>Returns where later listings must start to include this chain and all newer objects.</summary>
     internal ChainStart FindStart(ChainListing listing, int objectsInAll)
@@ -119,4 +119,10 @@ internal sealed class RestoreChain
             HeartbeatsAfter = Heartbeats is [.., var last] ? $"{last.Prefix}{NameText.Of(last.Time)}" : "",
         };
     }
+
+    // The first base snapshot after a recovery from quorum loss is dated before its epoch began.
+    private DateTimeOffset? InEpoch(DateTimeOffset? written) =>
+        EpochTimeline
+            .Of(new([History], [], []) { Heartbeats = Heartbeats }, DateTimeOffset.MaxValue)
+            .Clamp(History.Epoch, written);
 }

@@ -27,6 +27,16 @@ internal sealed class ArchiveInput
         HelpName = "id",
     };
 
+    /// <summary>The option that <see cref="SelectEpochAsync"/> reads. Only restores have it.</summary>
+    internal Option<string?> EpochOption { get; } =
+        new("--epoch")
+        {
+            Description =
+                "Restore from this epoch of an archive. A cluster starts in epoch 1, and each recovery from "
+                + "quorum loss starts the next one",
+            HelpName = "epoch",
+        };
+
     /// <summary>
     /// Whether an argument can only refer to an archive: an S3 URL or a directory. A database is never a directory.
     /// </summary>
@@ -125,6 +135,30 @@ internal sealed class ArchiveInput
                     Hints = [$"graft restore {ShellWord.Of(archive.Url)} --at TIME --to PATH"],
                 }
             );
+
+    /// <summary>Restricts a source to the epoch that the user specified, if any.</summary>
+    /// <exception cref="FailureException">The value doesn't identify one archived epoch.</exception>
+    internal async Task<GroupSource> SelectEpochAsync(
+        Invocation run,
+        GroupSource source,
+        CancellationToken cancellation
+    )
+    {
+        if (run.Typed.GetValue(EpochOption) is not { } typed)
+        {
+            return source;
+        }
+
+        Epoch[] epochs = [.. (await source.ListAsync(cancellation)).Select(static each => each.Epoch).Reverse()];
+        return Array.FindAll(epochs, each => typed == $"{each}" || typed == $"{each.Number}") is [var only]
+            ? source with
+            {
+                Epoch = only,
+            }
+            : throw Failure.Usage(
+                $"{EpochOption.Name}: expected an epoch of the archive ({string.Join(", ", epochs)}), found '{typed}'"
+            );
+    }
 
     // The application's data takes precedence over the unused SQL database that version 0.2.0 archived.
     private static async Task<GroupSource> FindGroupAsync(

@@ -55,6 +55,7 @@ internal sealed class ArchiveRestore
         verb.Options.Add(_files);
         verb.Options.Add(_before);
         verb.Options.Add(_at);
+        verb.Options.Add(_input.EpochOption);
         verb.Options.Add(_to);
         verb.Options.Add(_allowsOlder);
         _input.AddTo(verb);
@@ -66,7 +67,7 @@ internal sealed class ArchiveRestore
     {
         Option? typed = run.Typed.GetValue(_allowsOlder)
             ? _allowsOlder
-            : Array.Find([_before, _at, _to], option => run.Typed.GetValue(option) is not null);
+            : Array.Find([_before, _at, _input.EpochOption, _to], option => run.Typed.GetValue(option) is not null);
         return typed is null || !File.Exists(given)
             ? typed is not null || ArchiveInput.IsArchive(given)
             : throw Failure.Usage(
@@ -78,7 +79,7 @@ internal sealed class ArchiveRestore
     /// <summary>Returns the value of <c>--to</c> for the backup of a state machine, or null if absent.</summary>
     /// <exception cref="FailureException">A flag selects a restore point, but the backup has only one.</exception>
     internal string? DirectoryFor(Invocation run, string given) =>
-        Array.Find([_before, _at], option => run.Typed.GetValue(option) is not null) is { } typed
+        Array.Find([_before, _at, _input.EpochOption], option => run.Typed.GetValue(option) is not null) is { } typed
             ? throw Failure.Usage($"{typed.Name} can only be used with an archive, but '{given}' is a file")
             : run.Typed.GetValue(_to);
 
@@ -90,7 +91,7 @@ internal sealed class ArchiveRestore
             // The top level of an archive has a directory for each cluster, named with 16 hexadecimal digits.
             return Directory.Exists(given)
                 && !run.Typed.GetValue(_allowsOlder)
-                && Array.TrueForAll([_before, _at], option => run.Typed.GetValue(option) is null)
+                && Array.TrueForAll([_before, _at, _input.EpochOption], option => run.Typed.GetValue(option) is null)
                 && !Directory
                     .EnumerateDirectories(given)
                     .Where(static path =>

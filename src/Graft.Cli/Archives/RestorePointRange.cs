@@ -13,6 +13,7 @@ internal sealed record RestorePointRange(IndexRange Entries, bool IsThere, DateT
     internal static async Task<IReadOnlyList<RestorePointRange>> ReadAsync(
         OpenArchive archive,
         GroupHistory history,
+        EpochTimeline timeline,
         CancellationToken cancellation
     )
     {
@@ -23,8 +24,8 @@ internal sealed record RestorePointRange(IndexRange Entries, bool IsThere, DateT
                 new(
                     range,
                     IsThere: true,
-                    await FindFirstAsync(archive, history, range, cancellation),
-                    TimesIn(history, range).Max()
+                    timeline.Clamp(history.Epoch, await FindFirstAsync(archive, history, range, cancellation)),
+                    timeline.Clamp(history.Epoch, TimesIn(history, range).Max())
                 )
             );
         }

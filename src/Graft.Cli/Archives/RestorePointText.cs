@@ -28,7 +28,7 @@ internal static class RestorePointText
         (EntryNumber.Read(run.Typed.GetValue(before), before.Name), run.Typed.GetValue(at)) switch
         {
             ({ }, { }) => throw Failure.Usage($"{before.Name} and {at.Name} can't be used together"),
-            ({ } entry, null) => RestorePoint.Before(entry),
+            ({ } entry, null) => RestorePoint.Before(entry) with { MustBeUnique = true },
             (null, { } time) => RestorePoint.At(ReadTime(run, time, at.Name)),
             _ => RestorePoint.Newest,
         };
@@ -54,6 +54,11 @@ internal static class RestorePointText
     /// <summary>Explains why a restore point is unavailable, and lists the nearest available ones.</summary>
     internal static Failure Describe(RestorePointUnavailableException missing, OpenArchive archive)
     {
+        if (missing.Epochs.Count > 0)
+        {
+            return DescribeRecovery(missing, archive);
+        }
+
         IndexRange? gap = missing.Answer.Missing?.Entries;
         IndexRange[] restorable = [.. missing.Histories.SelectMany(static history => history.Restorable)];
         if (restorable.Length == 0)
@@ -126,6 +131,27 @@ internal static class RestorePointText
                     .Select(entry =>
                         $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"
                     ),
+            ],
+        };
+
+    private static Failure DescribeRecovery(RestorePointUnavailableException missing, OpenArchive archive) =>
+        new(FailureCode.Refused, "a recovery from quorum loss makes that restore point ambiguous")
+        {
+            Facts =
+            [
+                "each recovery starts a new epoch, which may lack writes of the previous one",
+                .. missing.Epochs.Select(static each =>
+                    each is { From: { } from, Until: { } until }
+                        ? $"epoch {each.Epoch} was in use {(from.Year > 1 ? $"from {Of(from)} " : "")}"
+                            + $"until at least {Of(until)}"
+                        : $"the archive doesn't show when epoch {each.Epoch} was in use"
+                ),
+                .. Nearest("earlier", missing.Earlier),
+            ],
+            Hints =
+            [
+                .. missing.Epochs.Select(static each => $"add --epoch {each.Epoch}"),
+                $"graft archive {ShellWord.Of(archive.Url)} -o wide",
             ],
         };
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Pages;
 using Graft.Programs;
 
 namespace Graft.Cli;
@@ -61,6 +62,7 @@ internal sealed record RestoredDatabase(
                 throw Failure.Usage($"{flag} requires the archive of a graft run application");
             }
 
+            source = await input.SelectEpochAsync(run, source, cancellation);
             source = source with { UploadClock = restorePoint.Last is null ? run.Terminal.Time : null };
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
@@ -87,7 +89,7 @@ internal sealed record RestoredDatabase(
             LocalDatabase database = export?.File ?? await CheckAsync(run, replay, scratch, cancellation);
             if (export is null)
             {
-                File.Move(database.Path, path);
+                SqliteFiles.Place(database.Path, path, replaces: false);
             }
 
             return new RestoredDatabase(

@@ -103,7 +103,16 @@ internal static class ArchiveVerb
             var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();
             foreach (GroupHistory history in found.Histories.Where(each => !hasProgram || each.Group == group))
             {
-                groups.Add((history, await RestorePointRange.ReadAsync(archive, history, cancellation)));
+                EpochTimeline timeline = await EpochTimeline.ReadAsync(
+                    source with
+                    {
+                        Group = history.Group,
+                    },
+                    GroupListing.Of(found, history.Group),
+                    time.GetUtcNow(),
+                    cancellation
+                );
+                groups.Add((history, await RestorePointRange.ReadAsync(archive, history, timeline, cancellation)));
             }
 
             parts.Add(new Part(cluster, found, groups, later));

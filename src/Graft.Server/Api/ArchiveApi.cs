@@ -109,7 +109,10 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
             IReadOnlyList<ArchiveException> corrupt = nodeArchive.Damaged;
             response["groups"] = new JsonArray([
                 .. inventory.Histories.Select(history =>
-                    DescribeGroup(corrupt.Aggregate(history, static (rest, each) => rest.Without(each.Object ?? "")))
+                    DescribeGroup(
+                        corrupt.Aggregate(history, static (rest, each) => rest.Without(each.Object ?? "")),
+                        EpochTimeline.Of(GroupListing.Of(inventory, history.Group), DateTimeOffset.MaxValue)
+                    )
                 ),
             ]);
             response["damaged"] = new JsonArray([
@@ -128,17 +131,20 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         }
     }
 
-    private static JsonObject DescribeGroup(GroupHistory history) =>
+    private static JsonObject DescribeGroup(GroupHistory history, EpochTimeline timeline) =>
         new()
         {
             ["group"] = history.Group.ToString(),
             ["epoch"] = (long)history.Epoch.Number,
             ["since"] = TextOf(
-                history.Bases.Count > 0 && history.Pieces is not [{ First.Value: 1 }, ..]
-                    ? history.Bases[0].Name.Time
-                    : (history.Pieces is [var first, ..] ? first.Time : null)
+                timeline.Clamp(
+                    history.Epoch,
+                    history.Bases.Count > 0 && history.Pieces is not [{ First.Value: 1 }, ..]
+                        ? history.Bases[0].Name.Time
+                        : (history.Pieces is [var first, ..] ? first.Time : null)
+                )
             ),
-            ["until"] = TextOf(history.Time),
+            ["until"] = TextOf(timeline.Clamp(history.Epoch, history.Time)),
             ["restorable"] = new JsonArray([.. history.Restorable.Select(static range => (JsonNode)Describe(range))]),
             ["missing"] = new JsonArray([
                 .. history.Missing.Select(static missing =>

@@ -95,6 +95,34 @@ public sealed partial class VerificationTests
             Assert.Equal(entry == 2 ? (1, 0) : (0, 3), (NamesOf<BasePartName>(_store).Count, cluster.Troubles.Length));
         });
 
+    [Fact]
+    public void A_recovered_cluster_keeps_a_heartbeat_from_the_start_of_its_epoch() =>
+        Play(async world =>
+        {
+            await using ArchivedCluster cluster = await StartWithFullChainAsync(world);
+            DateTimeOffset recovered = cluster.Now;
+
+            cluster.Epoch = cluster.Epoch.Next(1);
+            foreach (ArchivedCluster.Member member in cluster.Members)
+            {
+                member.Group.Start = cluster.Last;
+            }
+
+            await world.DelayAsync(Seconds(700));
+
+            DateTimeOffset[] times =
+            [
+                .. _store
+                    .Objects.Keys.Select(ObjectName.Parse)
+                    .OfType<HeartbeatName>()
+                    .Where(each => each.Epoch == cluster.Epoch)
+                    .Select(static each => each.Time),
+            ];
+            Assert.Equal(2, times.Length);
+            Assert.InRange(times.Min(), recovered, recovered + Seconds(5));
+            Assert.All(cluster.Members, member => Assert.Equal(times.Min(), member.Restorable?.Since));
+        });
+
     private string AddStray(string kind, Epoch epoch, DateTimeOffset now)
     {
         var snapshot = new BaseName(Sample.Cluster, Sample.Group, epoch, EntryId.Of(1, 999), now, 1);
