@@ -49,6 +49,10 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
+    long IDiskStateMachine.StateBytes => _replica is TreeReplica tree ? tree.View.TotalBytes + tree.PartsBytes : 0;
+
+    long IDiskStateMachine.ReclaimableBytes => (_replica as TreeReplica)?.ReclaimableBytes ?? 0;
+
     /// <summary>The newest rules that this version can apply.</summary>
     internal static int RulesMax => SlotTable.Rules;
 
@@ -141,6 +145,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     public bool TryLeaveOpen() => _successor is null && Replica.TryDeferCommit();
 
     void IDiskStateMachine.ReportTo(Action<string> notice, Action<Exception> halt) => (_notice, _halt) = (notice, halt);
+
+    void IDiskStateMachine.ReclaimSpace(bool cancelsReaders) => (_replica as TreeReplica)?.Reclaim(cancelsReaders);
 
     /// <inheritdoc/>
     public void Abandon() => _space?.Cancel();

@@ -12,7 +12,14 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     long IExecutingStateMachine.DiskBytes => _services.Space?.DiskBytes ?? long.MaxValue;
 
-    long IExecutingStateMachine.StateBytes => DatabaseBytes;
+    long IDiskStateMachine.StateBytes => DatabaseBytes;
+
+    // A SqliteImage copies the database to a temporary file first.
+    int IDiskStateMachine.SnapshotCopies => _replica is StatementReplica ? 2 : 1;
+
+    long IDiskStateMachine.ReclaimableBytes => (_replica as EffectsReplica)?.ReclaimableBytes ?? 0;
+
+    long IExecutingStateMachine.JournalBytes => (_replica as EffectsReplica)?.JournalBytes ?? 0;
 
     long IExecutingStateMachine.PendingBytes => (_replica as EffectsReplica)?.PendingBytes ?? 0;
 
@@ -63,6 +70,10 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     void IExecutingStateMachine.Attach(Action<string> alarm, Action<Exception> halt) =>
         (_services.Alarm, _services.Halt) = (alarm, halt);
+
+    void IDiskStateMachine.ReclaimSpace(bool cancelsReaders) => (_replica as EffectsReplica)?.Reclaim(cancelsReaders);
+
+    void IDiskStateMachine.ReportShortagesTo(Action report) => _services.ReportShortage = report;
 
     string? IExecutingStateMachine.WhyNotSwitch()
     {

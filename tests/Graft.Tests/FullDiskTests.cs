@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Simulation.Disks;
+using Graft.Storage;
 using Graft.Tests.Machines;
 
 namespace Graft.Tests;
@@ -23,6 +24,33 @@ public sealed class FullDiskTests
                 Assert.NotNull(disk.QuotaBytes);
             }
         );
+
+    [Fact]
+    public void An_in_memory_state_machine_keeps_writing_on_a_disk_smaller_than_its_snapshot_interval() =>
+        MemoryCluster.Play(async cluster =>
+        {
+            const long Capacity = 2 << 20;
+            var disk = new SimulatedDisk(new SeededRandom(1)) { QuotaBytes = Capacity };
+            var machine = new CountingMachine();
+            cluster.Around = (_, _) => machine;
+            cluster.Configure = static (_, options) =>
+                (options.SegmentBytes, options.CommandBytesMax) = (128 << 10, 30_000);
+            cluster.ChangeSeams = (_, seams) =>
+                seams with
+                {
+                    Disk = disk,
+                    MeasureDisk = () => new DiskCapacity(Capacity - disk.UsedBytes, Capacity),
+                };
+            GraftNode node = await cluster.StartAsync("a");
+
+            for (int i = 0; i < 300; i++)
+            {
+                await MemoryCluster.WriteAsync(node, Large);
+                await cluster.World.DelayAsync(TimeSpan.FromMilliseconds(10));
+            }
+
+            Assert.Equal(300, machine.Count);
+        });
 
     [Fact]
     public void A_full_follower_resumes_once_there_is_space() =>

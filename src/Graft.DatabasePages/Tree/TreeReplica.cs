@@ -79,6 +79,9 @@ internal sealed class TreeReplica : IPageReplica
     /// <summary>The size of the pages that incomplete transactions will write when they commit. Thread-safe.</summary>
     internal long PartsBytes => Volatile.Read(ref _partsBytes);
 
+    /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
+    internal long ReclaimableBytes => _store.ReclaimableBytes;
+
     private Writer Current => _writer ?? throw new InvalidOperationException("The tree is not open.");
 
     /// <summary>Returns whether a group's directory has a store, with or without a state.</summary>
@@ -95,6 +98,9 @@ internal sealed class TreeReplica : IPageReplica
         );
         return at < 0 ? null : $"The name of the database '{paths[at]}' can't be used as a path.";
     }
+
+    /// <inheritdoc cref="PageStore.Reclaim"/>
+    internal void Reclaim(bool cancelsPins) => _store.Reclaim(cancelsPins);
 
     public IReadOnlyList<StateRow> Open()
     {

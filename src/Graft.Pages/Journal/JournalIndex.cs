@@ -15,6 +15,9 @@ internal sealed class JournalIndex : IDisposable
 
     internal long Bytes => _segments.Sum(static segment => segment.Length);
 
+    /// <summary>The size of the segments that are no longer written.</summary>
+    internal long ClosedBytes => _segments.SkipLast(1).Sum(static segment => segment.Length);
+
     /// <summary>Adds a frame to a segment, and makes it the newest of its page. Called by the writer.</summary>
     internal static ulong AddFrame(Segment segment, Generation generation, in PageEntry entry, long body, long version)
     {

@@ -19,6 +19,8 @@ internal sealed class StoreMaintenance : IDisposable
     private bool _isSignaled;
     private bool _isFlushDue;
     private bool _isSpaceShort;
+    private bool _isFoldDue;
+    private bool _cancelsPins;
 
     internal StoreMaintenance(StoreParts parts)
     {
@@ -51,6 +53,20 @@ internal sealed class StoreMaintenance : IDisposable
     {
         Volatile.Write(ref _isSpaceShort, true);
         RequestFlush();
+    }
+
+    /// <summary>Starts to fold the closed segments, however few there are.</summary>
+    /// <param name="cancelsPins">Whether to cancel the pins that retain the oldest segment.</param>
+    internal void RequestFold(bool cancelsPins)
+    {
+        Volatile.Write(ref _cancelsPins, cancelsPins);
+        Volatile.Write(ref _isFoldDue, true);
+        if (_parts.Index.Segments is [.., var active] && _parts.Flusher.Segment < active.Number)
+        {
+            Volatile.Write(ref _isFlushDue, true);
+        }
+
+        Wake();
     }
 
     /// <summary>Does the work of the thread's periodic check, if there is no thread.</summary>
@@ -97,7 +113,14 @@ internal sealed class StoreMaintenance : IDisposable
         }
 
         bool isSpaceShort = Interlocked.Exchange(ref _isSpaceShort, false);
-        TryFold(isSpaceShort ? 0 : _parts.Options.FoldBytes, cancelsPins: isSpaceShort);
+        bool isFoldDue = Interlocked.Exchange(ref _isFoldDue, false);
+        bool cancelsPins = Interlocked.Exchange(ref _cancelsPins, false);
+        TryFold(
+            isSpaceShort ? 0
+                : isFoldDue ? 1
+                : _parts.Options.FoldBytes,
+            isSpaceShort || cancelsPins
+        );
     }
 
     private void TryFold(long footprintMin, bool cancelsPins = false)

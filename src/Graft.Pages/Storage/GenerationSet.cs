@@ -20,6 +20,18 @@ internal sealed class GenerationSet : IDisposable
         }
     }
 
+    /// <summary>The part of <see cref="BaseBytes"/> that belongs to retired generations.</summary>
+    internal long RetiredBytes
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _retired.Sum(static retired => retired.Generation.BaseBytes);
+            }
+        }
+    }
+
     public void Dispose()
     {
         lock (_gate)

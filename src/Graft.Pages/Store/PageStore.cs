@@ -48,6 +48,10 @@ internal sealed class PageStore : IDisposable
             _parts.Versions.PinsCanceled
         );
 
+    /// <summary>The size of the files that <see cref="Reclaim"/> deletes if no pin needs them. Thread-safe.</summary>
+    internal long ReclaimableBytes =>
+        _parts.Health.IsUsable ? _parts.Index.ClosedBytes + _parts.Generations.RetiredBytes : 0;
+
     /// <summary>A copy of the committed rows, in key order.</summary>
     internal IReadOnlyList<StoreRow> Rows => _writer.Rows.Copy();
 
@@ -254,6 +258,20 @@ internal sealed class PageStore : IDisposable
         _parts.Health.ThrowIfUnusable();
         _flushRequestedAt = _parts.Journal.LastCommit.Position;
         _maintenance.RequestFlush();
+    }
+
+    /// <summary>Starts to free disk space, without waiting. Thread-safe.</summary>
+    /// <param name="cancelsPins">Whether to cancel the oldest pins if they keep space from being freed.</param>
+    internal void Reclaim(bool cancelsPins)
+    {
+        try
+        {
+            _maintenance.RequestFold(cancelsPins);
+        }
+        catch (Exception) when (!_parts.Health.IsUsable)
+        {
+            // An inline store has failed. It has reported the failure, and the writer's next call throws it.
+        }
     }
 
     /// <summary>Flushes, and then folds as much of the journal as pins, spilled pages and free space allow.</summary>

@@ -88,6 +88,9 @@ internal sealed class EffectsReplica : IReplica
         }
     }
 
+    /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
+    internal long ReclaimableBytes => _store.ReclaimableBytes;
+
     /// <summary>Whether the store has a committed state. False if the store is new or was discarded.</summary>
     internal bool HasState => _store.HasState;
 
@@ -209,6 +212,9 @@ internal sealed class EffectsReplica : IReplica
     public bool TryLeaveOpen() => !LoadsSettings && !_subscribers.IsAwaited;
 
     public void Checkpoint() => _store.Flush();
+
+    /// <inheritdoc cref="PageStore.Reclaim"/>
+    internal void Reclaim(bool cancelsPins) => _store.Reclaim(cancelsPins);
 
     public void RollBack()
     {

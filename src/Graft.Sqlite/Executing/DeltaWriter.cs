@@ -55,10 +55,13 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
             rowIds.Length
         );
         byte[] effects = _buffer.AsSpan(0, isEmpty ? start : start + length).ToArray();
+        long growth = Math.Max(0, (long)overlay.PageCount - overlay.Before.PageCount) * overlay.PageSize;
         var execution = new Execution(result, SqlAnswerCodec.Abbreviate(result), effects)
         {
             Parts = hasParts ? this : null,
             HeldBytes = overlay.OpenBytes,
+            GrowthBytes = growth,
+            OverwrittenBytes = Math.Max(0, overlay.OpenBytes - growth),
         };
         if (!hasParts)
         {

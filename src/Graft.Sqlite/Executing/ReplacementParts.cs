@@ -54,7 +54,12 @@ internal sealed class ReplacementParts : IEffectsParts, IDisposable
             SqlEffects.WriteReplacement(effects, cause, file.PageCount, parts._checksum);
             parts.Fill(effects.AsSpan(HeaderBytes));
             hasParts = !fits;
-            return new Execution(result, result, effects) { Parts = hasParts ? parts : null, EndsExecutor = true };
+            return new Execution(result, result, effects)
+            {
+                Parts = hasParts ? parts : null,
+                EndsExecutor = true,
+                ReplacesState = true,
+            };
         }
         finally
         {

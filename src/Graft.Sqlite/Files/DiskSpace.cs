@@ -67,6 +67,9 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     /// <summary>The size of the disk; <see cref="long.MaxValue"/> if unknown.</summary>
     internal long DiskBytes { get; } = diskBytes;
 
+    /// <summary>Called on any thread when work is refused or waits for lack of space.</summary>
+    internal Action? OnShortage { get; set; }
+
     /// <summary>The number of copies of the live pages that a <c>VACUUM</c> writes.</summary>
     internal int VacuumCopies { get; set; } = 2;
 
@@ -100,7 +103,16 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     }
 
     /// <summary>Whether this many bytes can be written without using the reserve. Thread-safe.</summary>
-    internal bool HasSpaceFor(long bytes) => free() - _reserve >= bytes;
+    internal bool HasSpaceFor(long bytes)
+    {
+        bool hasSpace = free() - _reserve >= bytes;
+        if (!hasSpace)
+        {
+            OnShortage?.Invoke();
+        }
+
+        return hasSpace;
+    }
 
     /// <summary>
     /// Whether there is enough space for a <c>VACUUM</c>, which writes the database's live pages
@@ -154,6 +166,7 @@ internal sealed class DiskSpace(Func<long> free, Func<long> databaseBytes, long 
     /// <returns>Whether to retry; false once waiting has been canceled.</returns>
     internal bool Await()
     {
+        OnShortage?.Invoke();
         lock (_gate)
         {
             if (!_isCanceled)

@@ -80,6 +80,9 @@ internal sealed class ReplicaServices
     /// <summary>Halts the node, from any thread. Null unless a node drives the machine.</summary>
     internal Action<Exception>? Halt { get; set; }
 
+    /// <summary>Asks the node to reclaim disk space, from any thread. Null unless a node drives the machine.</summary>
+    internal Action? ReportShortage { get; set; }
+
     /// <summary>The files in the database's directory.</summary>
     internal Generations Files => _files ?? throw NotOpen;
 
@@ -102,6 +105,7 @@ internal sealed class ReplicaServices
             var space = Options.FreeBytes is { } free
                 ? new DiskSpace(free, DatabaseBytes)
                 : new DiskSpace(DiskSpace.FreeOn(directory), DatabaseBytes, DiskSpace.SizeOf(directory));
+            space.OnShortage = ReportShortage;
             _space = space;
             OnDiskFull = space.Await;
         }

@@ -147,15 +147,19 @@ public sealed class FileDisk : IDisk
         _calls.TryOpenDirect(Resolve(file)) is { } handle ? new MachineFile(_calls, handle, file) : null;
 
     /// <summary>Returns the free space of the file system in bytes, or zero if it can't be determined.</summary>
-    internal long MeasureFreeBytes()
+    internal long MeasureFreeBytes() => Measure() is var disk && disk != DiskCapacity.Unknown ? disk.FreeBytes : 0;
+
+    /// <summary>Measures the file system. One that reports no size counts as unknown.</summary>
+    internal DiskCapacity Measure()
     {
         try
         {
-            return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(_root)! : _root).AvailableFreeSpace;
+            var drive = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(_root)! : _root);
+            return drive.TotalSize is > 0 and var total ? new(drive.AvailableFreeSpace, total) : DiskCapacity.Unknown;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return 0;
+            return DiskCapacity.Unknown;
         }
     }
 

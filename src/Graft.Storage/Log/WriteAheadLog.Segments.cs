@@ -61,6 +61,34 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
+    /// Returns the size of the full segments that a group stops using if it is compacted through
+    /// <paramref name="through"/> instead of <paramref name="above"/>. Thread-safe. Never blocks, and so returns null
+    /// while another thread holds the log's lock.
+    /// </summary>
+    internal long? TryMeasure(GroupId id, LogIndex above, LogIndex through)
+    {
+        if (!_gate.TryEnter())
+        {
+            return null;
+        }
+
+        try
+        {
+            long count = 0;
+            foreach (IntervalMap.Run run in Find(id) is { } group ? group.Index.Segments : default)
+            {
+                count += run.Last > above.Value && run.Last <= through.Value && run.Value != _lastSegment ? 1 : 0;
+            }
+
+            return count * _options.SegmentBytes;
+        }
+        finally
+        {
+            _gate.Exit();
+        }
+    }
+
+    /// <summary>
     /// Performs one small step of background work: zeroes part of the next spare, or moves one batch of live entries
     /// out of an old segment. Call this method when there is nothing to write, and occasionally under constant load.
     /// Skipping the call only slows the next segment roll and wastes disk space.

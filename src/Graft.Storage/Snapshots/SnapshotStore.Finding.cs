@@ -148,6 +148,10 @@ public sealed partial class SnapshotStore
         return deleted;
     }
 
+    /// <summary>Returns whether a snapshot is a group's newest, and has predecessors. Reads only file names.</summary>
+    /// <exception cref="DiskException">The directory could not be read.</exception>
+    internal bool Supersedes(GroupId group, EntryId last) => Positions(group) is [var newest, _, ..] && newest == last;
+
     /// <summary>
     /// Deletes the snapshots of a removed group. Files that are being read or written are skipped, so call this again
     /// at the next start.

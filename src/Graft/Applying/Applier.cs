@@ -76,6 +76,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// </summary>
     internal bool IsOnDisk => _disk is not null;
 
+    /// <summary>The state machine if it has its own storage. Others may use only its thread-safe members.</summary>
+    internal IDiskStateMachine? OnDisk => _disk;
+
     /// <inheritdoc cref="IDiskStateMachine.FollowsClock"/>
     internal bool FollowsClock => _disk is { FollowsClock: true };
 

@@ -29,4 +29,13 @@ internal readonly record struct Execution(
 
     /// <summary>The approximate memory or scratch space that the executor holds until the entry is committed.</summary>
     internal long HeldBytes { get; init; }
+
+    /// <summary>The amount by which the effects enlarge the state. Zero if they replace the state.</summary>
+    internal long GrowthBytes { get; init; }
+
+    /// <summary>The size of the existing data that the effects change, which is stored twice for a while.</summary>
+    internal long OverwrittenBytes { get; init; }
+
+    /// <summary>Whether the effects are a whole new state, so that the space of the old state is freed.</summary>
+    internal bool ReplacesState { get; init; }
 }

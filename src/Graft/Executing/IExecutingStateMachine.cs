@@ -45,9 +45,9 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     long DiskBytes => long.MaxValue;
 
     /// <summary>
-    /// The size that a snapshot would have, or zero if that is unknown. Read like <see cref="FreeBytes"/>.
+    /// The size of the committed effects that are not in their final place. Read like <see cref="FreeBytes"/>.
     /// </summary>
-    long StateBytes => 0;
+    long JournalBytes => 0;
 
     /// <summary>
     /// The disk space that committed effects will still take when they move to their final place. Read like

@@ -96,7 +96,6 @@ internal sealed class EffectsPipeline
         );
         _deadlines = new QueueDeadlines(group, _core, _random, path.Applier, _intake, _queue, numbers);
         _linger = new BatchLinger(path.Inbox);
-        Disk = new DiskReserve(machine, _apply, path.Snapshots);
     }
 
     private enum Phase
@@ -112,8 +111,6 @@ internal sealed class EffectsPipeline
         Wait,
         Reset,
     }
-
-    internal DiskReserve Disk { get; }
 
     /// <summary>The status as of the last turn. Thread-safe.</summary>
     internal ExecutionStatus Status => _counters.Status;
@@ -395,6 +392,7 @@ internal sealed class EffectsPipeline
 
         _dispatcher.Restart();
         _appender.Restart();
+        _validator.Space.ForgetAdmitted();
         _phase = Phase.Running;
         return true;
     }
@@ -409,7 +407,7 @@ internal sealed class EffectsPipeline
         Progress progress = Progress.Continue;
         while (progress == Progress.Continue && _appender.HasRoom && _queue.FirstDispatched is { } next)
         {
-            progress = next.Job is { } job ? Append(next, job, now) : Append(next);
+            progress = next.Job is { } job ? Append(next, job, now) : Append(next, now);
             if (_appender.IsBatchFull && !_appender.TryFlush(now))
             {
                 return false;
@@ -419,14 +417,16 @@ internal sealed class EffectsPipeline
         return _appender.TryFlush(now) && progress != Progress.Reset;
     }
 
-    private Progress Append(QueuedWrite next)
+    private Progress Append(QueuedWrite next, Instant now)
     {
         _queue.RemoveFirstDispatched();
         if (next.Write.IsEnded)
         {
             _intake.Drop(next.Write);
         }
-        else if ((next.IsFenced ? _validator.ValidateLogSpace() : _validator.Validate(next.Write)) is { } rejection)
+        else if (
+            (next.IsFenced ? _validator.ValidateLogSpace() : _validator.Validate(next.Write, now)) is { } rejection
+        )
         {
             _intake.Refuse(next.Write, rejection);
         }
@@ -461,6 +461,10 @@ internal sealed class EffectsPipeline
                 {
                     _executor.Fail(job.Failure!, now);
                     rejection = _dispatcher.CreateUnfitError(_executor.Problem!);
+                }
+                else if (rejection.Reason == RejectReason.DiskFull)
+                {
+                    _validator.Space.Demand(DiskPressure.Urgent, now);
                 }
 
                 _queue.RemoveFirstDispatched();
@@ -502,8 +506,14 @@ internal sealed class EffectsPipeline
     private Progress AppendExecuted(QueuedWrite next, ExecutionJob job, Instant now)
     {
         _executor.Recover();
-        if ((_validator.ValidateLogSpace() ?? (job.PartsAppended == 0 ? Disk.Validate(job) : null)) is { } rejection)
+        RejectedException? rejection = _validator.ValidateLogSpace();
+        if (rejection is not null || !_validator.Space.TryAdmit(job, now, out rejection))
         {
+            if (rejection is null)
+            {
+                return Progress.Wait;
+            }
+
             _queue.RemoveFirstDispatched();
             _intake.Refuse(next.Write, rejection);
             return Progress.Reset;

@@ -278,6 +278,11 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             DispatchReady(now);
         }
 
+        if (_writes.Space.Update(now))
+        {
+            _leadership.Deferral.CheckNow(now);
+        }
+
         _writes.Propose(now);
         _reads.Begin(inputs.Reads, now);
         _writes.Expire(now);
@@ -291,11 +296,6 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
     private void HandleDiskResults(GroupInputs inputs, Instant now)
     {
-        if (_log.CheckSpace(_apply.IsMachineFull || _writes.Pipeline is { Disk.IsReached: true }))
-        {
-            _leadership.Deferral.CheckNow(now);
-        }
-
         if (_log.HandleResults(inputs.Written, now) is { } failure)
         {
             FailLog(failure, now);
@@ -342,7 +342,6 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
 
         _snapshots.Consider();
-        _writes.Pipeline?.Disk.ConsiderSnapshot();
     }
 
     private void Conclude(Instant now)
@@ -477,6 +476,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _writes.NextDeadline,
             _reads.NextDeadline,
             _log.NextDeadline(now),
+            _writes.Space.NextDeadline(now),
             _comparison.NextDeadline,
             _snapshots.NextDeadline(now),
             _apply.NextDeadline,
@@ -567,9 +567,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         await _apply.EndAsync();
     }
 
-    /// <summary>
-    /// Stops the group in the next turn, without waiting. The node no longer participates in the group.
-    /// </summary>
+    /// <summary>Stops the group on this node in the next turn, without waiting.</summary>
     internal void Abandon(string reason) => _inbox.Post(_ => End(reason));
 
     // Fail all waiters: this actor never runs again, so not even their deadlines would fire.
@@ -583,6 +581,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _quiescence.LeavePeers();
         _apply.Stop(disposeAfter: _writes.Pipeline?.StopAsync());
         _log.Close();
+        _writes.Space.Close();
         _writes.EndAll(
             appended: write => new UnknownOutcomeException(reason, write.Id),
             other: _ => new RejectedException(RejectReason.Stopping, reason)

@@ -19,7 +19,9 @@ internal sealed record GroupServices
     internal CallerResumer? Resumer { get; init; }
 
     /// <summary>The log, for reading only. Writes go through <see cref="Queue"/>.</summary>
-    internal required WriteAheadLog Log { get; init; }
+    internal WriteAheadLog Log => Disk.Log;
+
+    internal required DiskGovernor Disk { get; init; }
 
     internal required ILogQueue Queue { get; init; }
 

@@ -32,6 +32,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     private int _inFlight;
     private bool _isFull;
     private bool _isLowOnSpace;
+    private bool _isPaused;
     private bool _hasRefused;
     private bool _replacesRefused;
     private bool _hasReportedFull;
@@ -89,11 +90,6 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
 
     /// <summary>Whether disk space is low for the log or for the state machine.</summary>
     internal bool IsLowOnSpace => _isLowOnSpace;
-
-    /// <summary>
-    /// Whether a snapshot must free as much space as possible. Under effects replication, even deletions fill the log.
-    /// </summary>
-    internal bool MustFreeSpace => _apply.ReplicatesEffects && IsDiskFull;
 
     /// <summary>The error with which the log failed, or null if there has been no failure.</summary>
     internal StorageFailedException? Failure { get; private set; }
@@ -250,12 +246,35 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         }
     }
 
+    /// <summary>Returns the size of the entries that haven't been submitted to the disk yet.</summary>
+    internal long CountUnstoredBytes()
+    {
+        long bytes = 0;
+        for (LogIndex at = _core.OrderedIndex.Next; _tail.TryGet(at, out StoredEntry entry); at = at.Next)
+        {
+            bytes += entry.Payload.Length;
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Stops or resumes storing commands. While paused, the core behaves as on a full disk.</summary>
+    internal void Pause(bool isPaused, Instant now)
+    {
+        if (_isPaused && !isPaused && !_isFull)
+        {
+            _core.LimitStoring(null, now);
+        }
+
+        _isPaused = isPaused;
+    }
+
     /// <summary>
-    /// When the disk is full, limits the entries that the core may store to those before the next command.
+    /// When the disk is full or storing is paused, lets the core store only the entries before the next command.
     /// </summary>
     internal void LimitStoring(Instant now)
     {
-        if (!_isFull)
+        if (!_isFull && !_isPaused)
         {
             return;
         }
@@ -314,11 +333,18 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     internal void AllowCompaction(Snapshot snapshot)
     {
         LogIndex last = snapshot.Last.Index;
+        DiskPressure pressure = _services.Disk.Pressure;
         ulong trailing =
-            _services.Log.IsTooLong(Group) || MustFreeSpace ? 0 : Math.Min(_settings.TrailingEntries, last.Value);
+            _services.Log.IsTooLong(Group) || pressure == DiskPressure.Urgent
+                ? 0
+                : Math.Min(_settings.TrailingEntries, last.Value);
 
         // A follower that lags by more bytes than the snapshot's size catches up faster from the snapshot.
-        LogIndex sizeLimit = _lengths.Back(last, Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes));
+        long bytes = Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes);
+        LogIndex sizeLimit = _lengths.Back(
+            last,
+            pressure == DiskPressure.None ? bytes : Math.Min(bytes, _services.Log.SegmentBytes / 2)
+        );
         _compactable = LogIndex.Max(_compactable, LogIndex.Max(new LogIndex(last.Value - trailing), sizeLimit));
     }
 
@@ -383,6 +409,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         if (isLow != wasLow)
         {
             Volatile.Write(ref _isLowOnSpace, isLow);
+            ReportDiskFull();
         }
 
         return isLow && !wasLow;

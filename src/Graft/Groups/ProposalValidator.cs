@@ -9,11 +9,14 @@ internal sealed class ProposalValidator(
     LocalLog log,
     Applier applier,
     PoisonEntry poison,
-    GroupMembers members
+    GroupMembers members,
+    GroupSpace space
 )
 {
+    internal GroupSpace Space => space;
+
     /// <summary>Returns the rejection, or null if the write may be appended.</summary>
-    internal RejectedException? Validate(PendingWrite write) =>
+    internal RejectedException? Validate(PendingWrite write, Instant now) =>
         write.Form == WriteForm.SkipEntry && poison.ValidateSkip(write.Command.Span) is { } reason
             ? new RejectedException(RejectReason.SkipRefused, reason)
         : write.Form == WriteForm.CreateGroup && !members.ArePresent(write.Command)
@@ -27,11 +30,18 @@ internal sealed class ProposalValidator(
                 RejectReason.MembersRefused,
                 $"The members of {group} changed after they reported their versions."
             )
-        : !HasDiskSpaceFor(write) ? CreateDiskFullError()
+        : !HasDiskSpaceFor(write) ? RejectForSpace(now)
         : null;
 
     /// <summary>Returns the rejection if the log accepts no entries at all; otherwise null.</summary>
     internal RejectedException? ValidateLogSpace() => log.LacksSpace ? CreateDiskFullError() : null;
+
+    // A command such as VACUUM can lack space on a disk that isn't short of space otherwise.
+    private RejectedException RejectForSpace(Instant now)
+    {
+        space.Demand(DiskPressure.Urgent, now);
+        return CreateDiskFullError();
+    }
 
     private RejectedException CreateDiskFullError() =>
         new(

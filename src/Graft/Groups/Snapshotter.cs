@@ -15,6 +15,9 @@ internal sealed class Snapshotter
     // Without a pause, a disk that keeps corrupting data would cause snapshots to be rewritten endlessly.
     private static readonly TimeSpan RetakePause = TimeSpan.FromMinutes(1);
 
+    // An older snapshot that is being read can't be deleted, and each attempt verifies all snapshots.
+    private static readonly TimeSpan PrunePause = TimeSpan.FromSeconds(10);
+
     // With a thousand groups in one log, no group has much data, but together they make the list of older segments at
     // the start of each segment too long, which triggers early snapshots. If a snapshot doesn't help because the log is
     // still needed, these constants bound how much is written for further snapshots.
@@ -37,6 +40,9 @@ internal sealed class Snapshotter
     private readonly Lock _gate = new();
     private CancellationTokenSource? _writing;
     private Task _written = Task.CompletedTask;
+    private volatile SnapshotWriter? _writer;
+    private volatile bool _isPruning;
+    private (EntryId Newest, Instant RepeatAt) _pruned;
     private Instant _retakeAt;
     private bool _hasBegunAfterSwitch;
 
@@ -78,6 +84,12 @@ internal sealed class Snapshotter
 
     /// <summary>Whether a snapshot is being captured or written.</summary>
     internal bool IsInProgress { get; private set; }
+
+    /// <summary>Whether a snapshot is in progress, or older ones are being deleted.</summary>
+    internal bool IsBusy => IsInProgress || !_written.IsCompleted || _isPruning;
+
+    /// <summary>The size so far of a snapshot that hasn't replaced the older ones yet; null if there is none.</summary>
+    internal long? WrittenBytes => _writer?.ContentBytes ?? (IsInProgress ? 0 : null);
 
     /// <summary>The snapshot expected from another node to replace a diverged or stuck state.</summary>
     internal Snapshot? Expected { get; private set; }
@@ -202,6 +214,31 @@ internal sealed class Snapshotter
         }
     }
 
+    /// <summary>Starts to delete all snapshots but the newest, to free disk space.</summary>
+    internal void PruneOlder(Instant now)
+    {
+        EntryId newest = Newest;
+        if (IsBusy || newest == EntryId.Zero || (newest == _pruned.Newest && now < _pruned.RepeatAt))
+        {
+            return;
+        }
+
+        (_pruned, _isPruning) = ((newest, now + PrunePause), true);
+        _services.SnapshotLane.Post(() =>
+        {
+            try
+            {
+                Prune(kept: 1, onlyBefore: newest);
+            }
+            catch (StorageFailedException failure)
+            {
+                _inbox.Post(later => _group.FailLog(failure, later));
+            }
+
+            _isPruning = false;
+        });
+    }
+
     /// <summary>Handles a state machine that does not support snapshots.</summary>
     internal void OnCaptureRefused(NotSupportedException refusal, Instant now)
     {
@@ -283,6 +320,7 @@ internal sealed class Snapshotter
             using (captured.Image)
             {
                 using SnapshotWriter writer = _services.Snapshots.Create(_settings.Group, snapshot);
+                _writer = writer;
                 writer.Write(captured.Head.Span);
                 using (var content = new SnapshotContentWriter(writer))
                 {
@@ -303,7 +341,7 @@ internal sealed class Snapshotter
                 });
             }
 
-            Prune(_log.MustFreeSpace ? 1 : _settings.SnapshotsKept);
+            Prune(_services.Disk.Pressure == DiskPressure.None ? _settings.SnapshotsKept : 1);
         }
         catch (StorageFailedException failure)
         {
@@ -320,7 +358,11 @@ internal sealed class Snapshotter
             lock (_gate)
             {
                 // The next snapshot may have started while this one was pruning.
-                _writing = ReferenceEquals(_writing, writing) ? null : _writing;
+                if (ReferenceEquals(_writing, writing))
+                {
+                    (_writing, _writer) = (null, null);
+                }
+
                 writing.Dispose();
             }
 
@@ -355,10 +397,16 @@ internal sealed class Snapshotter
         }
     }
 
-    private void Prune(int kept)
+    private void Prune(int kept, EntryId? onlyBefore = null)
     {
         try
         {
+            // A snapshot that was fetched, but isn't installed yet, must not displace the one that the core uses.
+            if (onlyBefore is { } newest && !_services.Snapshots.Supersedes(_settings.Group, newest))
+            {
+                return;
+            }
+
             List<SnapshotWarning> warnings = [];
             _services.Snapshots.Prune(_settings.Group, kept, warnings);
             foreach (SnapshotWarning warning in warnings)

@@ -99,7 +99,12 @@ internal sealed class WriteDispatcher(
     private Decision DecideExecution(QueuedWrite next, Instant now)
     {
         PendingWrite write = next.Write;
-        if ((ValidateSize(write) ?? validator.Validate(write)) is { } rejection)
+        if (validator.Space.HoldsWrites)
+        {
+            return Decision.Wait;
+        }
+
+        if ((ValidateSize(write) ?? validator.Validate(write, now)) is { } rejection)
         {
             intake.Refuse(write, rejection);
             return Decision.Remove;

@@ -25,5 +25,14 @@ internal sealed record WritePath(
 {
     internal AppendedWrites Appended { get; } = new(Core, Apply, Intake, Meters);
 
-    internal ProposalValidator Validator { get; } = new(Settings.Group, Core, Log, Applier, Poison, Members);
+    internal ProposalValidator Validator { get; } =
+        new(
+            Settings.Group,
+            Core,
+            Log,
+            Applier,
+            Poison,
+            Members,
+            new GroupSpace(Services.Disk, Settings.Group, Core, Log, Apply, Snapshots, Applier.OnDisk, Inbox)
+        );
 }

@@ -67,6 +67,8 @@ internal sealed class WriteProposer
     /// <summary>The writes that have been appended to the log.</summary>
     internal AppendedWrites Appended { get; }
 
+    internal GroupSpace Space => _validator.Space;
+
     /// <summary>The number of writes waiting for a leader.</summary>
     internal int Held => _held.Count + (_unconfirmed?.Count ?? 0);
 
@@ -156,6 +158,12 @@ internal sealed class WriteProposer
             _held.Clear();
         }
 
+        if (_taken < _arrived.Count && Space.HoldsWrites)
+        {
+            _expiresAt = Instant.Earlier(_expiresAt, now + SpaceReclaimer.Interval);
+            return;
+        }
+
         if (_taken < _arrived.Count && !isOpen)
         {
             return;
@@ -229,7 +237,7 @@ internal sealed class WriteProposer
             {
                 _intake.Drop(write);
             }
-            else if ((_intake.ValidateBeforeProposal(write) ?? _validator.Validate(write)) is { } rejection)
+            else if ((_intake.ValidateBeforeProposal(write) ?? _validator.Validate(write, now)) is { } rejection)
             {
                 _intake.Refuse(write, rejection);
             }

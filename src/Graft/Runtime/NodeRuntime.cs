@@ -263,6 +263,10 @@ internal sealed partial class NodeRuntime : INodeFailure
         (Func<TimeSpan>, TimeProvider)? pace = _seams is { Context: not null, FlushTime: { } time }
             ? (time, _seams.Time)
             : null;
+        var lane = new BackgroundIoQueue(Scheduler, this, "graft-disk") { Latency = pace };
+        Func<DiskCapacity>? measure = _seams.Disk is FileDisk real ? real.Measure : _seams.MeasureDisk;
+        var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups);
+        governor.ScheduleCheck();
         _services = new GroupServices
         {
             Scheduler = Scheduler,
@@ -274,7 +278,7 @@ internal sealed partial class NodeRuntime : INodeFailure
                     ? null
                     : new CallerResumer(deadlines, NodeScheduler.PostContinuation),
             Rest = new QuiescedPeerMonitor(Scheduler, this, Clock, deadlines, peers),
-            Log = _log,
+            Disk = governor,
             Queue = Scheduler.IsSimulated
                 ? new SimulatedLogQueue(_log, options, Scheduler, this, deadlines)
                 {
@@ -288,7 +292,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             Broadcaster = Callbacks.Broadcaster,
             Snapshots = Snapshots,
             Memory = new EntryMemory(entryMemoryMax, ScheduleAllGroups),
-            Lane = new BackgroundIoQueue(Scheduler, this, "graft-disk") { Latency = pace },
+            Lane = lane,
             SnapshotLane = new BackgroundIoQueue(Scheduler, this, "graft-snapshot"),
             DigestLane = new BackgroundIoQueue(Scheduler, this, "graft-digest"),
             Peers = peers,

@@ -14,6 +14,9 @@ public sealed record NodeSeams
     /// <summary>Gets the node's data directory. <see cref="NodeOptions.DataDirectory"/> is ignored.</summary>
     public required IDisk Disk { get; init; }
 
+    /// <summary>Measures a simulated <see cref="Disk"/>. If null, only a failed write shows that it is full.</summary>
+    internal Func<DiskCapacity>? MeasureDisk { get; init; }
+
     /// <summary>
     /// Gets the wall clock and the monotonic clock. The monotonic clock must count time spent suspended
     /// (<see cref="SuspendAwareTime"/>); otherwise leases are not safe.

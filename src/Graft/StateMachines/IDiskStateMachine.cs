@@ -119,6 +119,26 @@ public interface IDiskStateMachine : IStateMachine
     /// <param name="halt">Halts applying, because the state has failed. Returns immediately.</param>
     internal void ReportTo(Action<string> notice, Action<Exception> halt) { }
 
+    /// <summary>The size that a snapshot would have, or zero if that is unknown. Read from any thread.</summary>
+    internal long StateBytes => 0;
+
+    /// <summary>
+    /// The number of copies of the state that taking a snapshot writes, including the snapshot. Read from any thread,
+    /// and must return immediately.
+    /// </summary>
+    internal int SnapshotCopies => 1;
+
+    /// <summary>The size of the files that <see cref="ReclaimSpace"/> may delete. Read from any thread.</summary>
+    internal long ReclaimableBytes => 0;
+
+    /// <summary>Starts to free disk space. Called from any thread, and must return immediately.</summary>
+    /// <param name="cancelsReaders">Whether to cancel the oldest readers if they keep space from being freed.</param>
+    internal void ReclaimSpace(bool cancelsReaders) { }
+
+    /// <summary>Tells the state machine how to ask for disk space. Called before the state is opened.</summary>
+    /// <param name="report">Reports from any thread that work other than a command was refused.</param>
+    internal void ReportShortagesTo(Action report) { }
+
     /// <summary>
     /// Returns whether a command must be applied in a separate transaction. The result must depend only on the command.
     /// </summary>

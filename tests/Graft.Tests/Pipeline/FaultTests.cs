@@ -192,26 +192,20 @@ public sealed class FaultTests
         });
 
     [Fact]
-    public void Deletions_use_the_reserve_and_a_snapshot_follows_once_half_of_it_is_gone() =>
+    public void Deletions_use_the_reserve_and_a_snapshot_follows_as_soon_as_it_fits() =>
         ToyCluster.Play(async cluster =>
         {
-            await cluster.WriteAsync("large 100000");
-            await SetFreeAsync(1_300_000);
+            await cluster.WriteAsync("large 3000000");
 
+            // A snapshot that can't fit would only fill the disk.
+            await SetFreeAsync(900_000);
             await ToyCluster.AssertRejectedAsync(RejectReason.DiskFull, cluster.WriteAsync("insert"));
             await cluster.WriteAsync("delete");
             await cluster.DelayAsync(50);
             Assert.Equal(EntryId.Zero, (await cluster.Group("b").StatusAsync()).LastSnapshot);
 
-            // A snapshot that can't fit would only fill the disk.
-            await SetFreeAsync(900_000);
-            await cluster.WriteAsync("delete");
-            await cluster.DelayAsync(50);
-            Assert.Equal(EntryId.Zero, (await cluster.Group("b").StatusAsync()).LastSnapshot);
-
-            await SetFreeAsync(1_100_000);
-            await cluster.WriteAsync("delete");
-            await cluster.DelayAsync(50);
+            await SetFreeAsync(1_300_000);
+            await ToyCluster.AssertRejectedAsync(RejectReason.DiskFull, cluster.WriteAsync("insert"));
 
             foreach (string name in cluster.Nodes.Nodes.Keys)
             {

@@ -50,6 +50,9 @@ internal sealed class MemoryCluster
     /// <summary>Returns the index above which a node must retain its log entries.</summary>
     internal Func<string, LogIndex>? NeedsAbove { get; set; }
 
+    /// <summary>Replaces a node's dependencies before it starts.</summary>
+    internal Func<string, NodeSeams, NodeSeams> ChangeSeams { get; set; } = static (_, seams) => seams;
+
     /// <summary>Customizes a node's options before it starts.</summary>
     internal Action<string, NodeOptions>? Configure { get; set; }
 
@@ -134,7 +137,7 @@ internal sealed class MemoryCluster
         Machines[name] = machine;
         GraftNode node = await GraftNode.StartAsync(
             options,
-            seams,
+            ChangeSeams(name, seams),
             group => group == GraftNode.DefaultGroup ? Around(name, machine) : Others(name, group),
             CancellationToken.None
         );

@@ -1,0 +1,145 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>
+/// Frees the disk space that a group holds, cheapest first: older snapshots, the trailing log, the state machine's
+/// journal, the log after the newest snapshot, and the versions that readers retain.
+/// </summary>
+internal sealed class SpaceReclaimer(
+    DiskGovernor governor,
+    GroupId group,
+    RaftCore core,
+    LocalLog log,
+    ApplyPipeline apply,
+    Snapshotter snapshots,
+    IDiskStateMachine? machine
+)
+{
+    /// <summary>The least time between two passes.</summary>
+    internal static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(25);
+
+    // Files are deleted in the background, and a state machine's measurement of its disk may be 250 ms old.
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(500);
+
+    // How long readers may keep space that writes need.
+    private static readonly TimeSpan ReaderGrace = TimeSpan.FromSeconds(1);
+
+    // A snapshot or a fold that fails has filled the disk for a moment, so it is retried less often.
+    private static readonly TimeSpan RetryMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryMax = TimeSpan.FromSeconds(32);
+
+    private Instant _passAt = Instant.DistantPast;
+    private Instant _foldAt = Instant.DistantPast;
+    private Instant _snapshotAt = Instant.DistantPast;
+    private Instant _settledAt = Instant.DistantPast;
+    private Instant _cancelReadersAt = Instant.Never;
+    private TimeSpan _retry = RetryMin;
+    private DiskPressure _pressure;
+    private (long Bytes, EntryId Replaces)? _lease;
+
+    /// <summary>Whether this group is taking a snapshot to free space.</summary>
+    internal bool IsTakingSnapshot => _lease is not null;
+
+    /// <summary>Returns whether more free space can be expected shortly.</summary>
+    internal bool ExpectsSpace(Instant now) => now < _settledAt;
+
+    /// <summary>Starts whatever the node's pressure calls for. Call in every turn.</summary>
+    /// <param name="budget">The current budget.</param>
+    /// <param name="admittedBytes">The space for writes that are admitted, but not applied yet.</param>
+    /// <param name="now">The current time.</param>
+    internal void Run(in DiskBudget budget, long admittedBytes, Instant now)
+    {
+        if (_lease is { } lease && !snapshots.IsBusy)
+        {
+            bool hasFailed = snapshots.Newest == lease.Replaces;
+            (_snapshotAt, _retry) = hasFailed
+                ? (now + _retry, _retry < RetryMax ? _retry * 2 : RetryMax)
+                : (now, RetryMin);
+            EndLease();
+        }
+
+        DiskPressure before = _pressure;
+        _pressure = governor.Pressure;
+        _cancelReadersAt =
+            _pressure == DiskPressure.Urgent ? Instant.Earlier(_cancelReadersAt, now + ReaderGrace) : Instant.Never;
+        if (_pressure == DiskPressure.None || (now < _passAt && _pressure <= before) || log.Failure is not null)
+        {
+            return;
+        }
+
+        _passAt = now + Interval;
+        snapshots.PruneOlder(now);
+        bool hasCompacted = TryCompact(now);
+        bool isFolding = TryFold(budget, now);
+        ConsiderSnapshot(budget, budget.FreeBytes - admittedBytes - (isFolding ? budget.PendingBytes : 0), now);
+        if (hasCompacted || isFolding || snapshots.IsBusy || governor.HasLeases)
+        {
+            _settledAt = now + SettleTime;
+        }
+    }
+
+    /// <summary>Lets the next pass run at once.</summary>
+    internal void SkipInterval() => _passAt = Instant.DistantPast;
+
+    /// <summary>Returns the space that is reserved for this group's snapshot, if any.</summary>
+    internal void EndLease()
+    {
+        if (_lease is { } lease)
+        {
+            governor.Release(lease.Bytes);
+            _lease = null;
+        }
+    }
+
+    private bool TryCompact(Instant now)
+    {
+        LogIndex before = core.Log.Base.Index;
+        if (core.NewestSnapshot is { } newest && !apply.IsRestoring && apply.IsOpenedInLog)
+        {
+            log.AllowCompaction(newest);
+            log.Compact(now);
+        }
+
+        return core.Log.Base.Index > before;
+    }
+
+    private bool TryFold(in DiskBudget budget, Instant now)
+    {
+        if (machine is not { ReclaimableBytes: > 0 })
+        {
+            return false;
+        }
+
+        if (now >= _foldAt || budget.FreeBytes >= budget.PendingBytes)
+        {
+            _foldAt = now + RetryMin;
+            machine.ReclaimSpace(cancelsReaders: now >= _cancelReadersAt);
+        }
+
+        return true;
+    }
+
+    // Each snapshot needs a full segment of newer entries, so a full disk that accepts no writes causes no snapshots.
+    private void ConsiderSnapshot(in DiskBudget budget, long freeBytes, Instant now)
+    {
+        if (_lease is not null || snapshots.IsBusy || budget.WrittenBytes is not null || now < _snapshotAt)
+        {
+            return;
+        }
+
+        if (governor.Log.TryMeasure(group, snapshots.Newest.Index, apply.Capturable) is not { } logBytes)
+        {
+            SkipInterval();
+        }
+        else if (budget.IsSnapshotWorthwhile(logBytes, _pressure) && governor.TryLease(budget.SnapshotCost, freeBytes))
+        {
+            _lease = (budget.SnapshotCost, snapshots.Newest);
+            snapshots.Begin();
+            if (!snapshots.IsInProgress)
+            {
+                EndLease();
+            }
+        }
+    }
+}
