@@ -289,6 +289,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     {
         vitals = vitals with { IsProgramUp = IsUp, Program = _options.Name };
         vitals = PageGroupHealth.AddTo(_health.Describe(vitals), _pages?.Halted?.Message, _pages?.Divergence);
+        vitals = _pages is { IsDiskFull: true } ? vitals with { IsDiskFull = true } : vitals;
         if (_host is not { } host)
         {
             return vitals;

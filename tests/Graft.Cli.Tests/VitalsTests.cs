@@ -202,6 +202,18 @@ public sealed class VitalsTests
     }
 
     [Fact]
+    public void A_member_that_rejects_writes_for_lack_of_space_degrades_the_cluster()
+    {
+        NodeVitals full = NodeVitals.TryRead((Well with { IsDiskFull = true }).Encode())!;
+
+        string status = StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, full), TableFormat.Plain);
+
+        Assert.Contains("DEGRADED", status, StringComparison.Ordinal);
+        Assert.Contains("next: free up disk space on bob", status, StringComparison.Ordinal);
+        Assert.Contains("FAIL  bob has only", Look(null, Well, full), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Nodes_waiting_for_a_SQLite_upgrade_share_one_warning()
     {
         NodeVitals waiting = Well with

@@ -341,7 +341,13 @@ internal static class ClusterChecks
             where each.Report.Vitals.DiskFree is not null
             let free = each.Report.Vitals.DiskFree!.Value
             orderby free
-            select (each.Node, free, DiskSpaceCheck.LevelOf(free, each.Report.Vitals.DatabaseBytes ?? 0)),
+            select (
+                each.Node,
+                free,
+                each.Report.Vitals.IsDiskFull
+                    ? CheckLevel.Fail
+                    : DiskSpaceCheck.LevelOf(free, each.Report.Vitals.DatabaseBytes ?? 0)
+            ),
         ];
         foreach ((string node, long free, CheckLevel level) in disks.Where(static disk => disk.Level != CheckLevel.Ok))
         {

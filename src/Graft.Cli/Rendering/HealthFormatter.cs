@@ -180,7 +180,8 @@ internal static class HealthFormatter
         }
 
         MemberView? full = view.Members.FirstOrDefault(member =>
-            vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail
+            vitals.Find(member.Node) is { IsDiskFull: true }
+            || (vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail)
         );
         return full is null
             ? ""

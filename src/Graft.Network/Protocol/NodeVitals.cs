@@ -136,6 +136,9 @@ public sealed record NodeVitals
     /// <summary>The number of webhooks whose host this node may not call.</summary>
     internal long? WebhooksNotAllowed { get; init; }
 
+    /// <summary>Whether the node rejects writes for lack of disk space. False before 0.4.0.</summary>
+    internal bool IsDiskFull { get; init; }
+
     /// <summary>The sequence number of the application's last run on this machine.</summary>
     internal long? ProgramLastRun { get; init; }
 
@@ -350,6 +353,7 @@ public sealed record NodeVitals
             ProgramFailedAgo?.Ticks,
             ProgramPendingBytes,
             ProgramMaintainedAgo?.Ticks,
+            IsDiskFull ? 1 : null,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -504,6 +508,7 @@ public sealed record NodeVitals
             43 => vitals with { ProgramFailedAgo = new TimeSpan(number) },
             44 => vitals with { ProgramPendingBytes = number },
             45 => vitals with { ProgramMaintainedAgo = new TimeSpan(number) },
+            46 => vitals with { IsDiskFull = number != 0 },
             _ => vitals,
         };
 

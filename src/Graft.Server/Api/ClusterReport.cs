@@ -164,7 +164,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ? "HALTED"
                 : reachable < quorum.Voters || lacksReplica
                     ? "DEGRADED"
-                    : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 })
+                    : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 } or { IsDiskFull: true })
                         ? "DEGRADED"
                         : null;
 

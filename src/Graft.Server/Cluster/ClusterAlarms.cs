@@ -277,11 +277,11 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             };
         }
 
-        if (vitals.DiskFree < Math.Max(DiskFreeMin, 2 * (vitals.DatabaseBytes ?? 0)))
+        if (vitals.IsDiskFull || vitals.DiskFree < Math.Max(DiskFreeMin, 2 * (vitals.DatabaseBytes ?? 0)))
         {
             yield return new ClusterAlarm(
                 $"disk {report.Node}",
-                vitals.DiskFree < DiskFreeMin,
+                vitals.IsDiskFull || vitals.DiskFree < DiskFreeMin,
                 $"the disk of {node.Called} is nearly full",
                 "a node with a full disk rejects writes, and a snapshot needs as much free space as the size "
                     + "of the database"

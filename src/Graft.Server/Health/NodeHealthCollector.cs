@@ -60,6 +60,7 @@ internal sealed class NodeHealthCollector : IDisposable
             Version = Version,
             Trouble = status.WithNames(status.Halted?.Message ?? status.Divergence ?? ""),
             IsHalted = status.Halted is not null,
+            IsDiskFull = status.Disk.IsFull,
             Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
             TimeZone = Database.Machine?.TimeZone?.Name ?? "",
             DropTableCascade = Database.Machine?.DropTableCascade,

@@ -1,8 +1,11 @@
 namespace Graft;
 
-/// <content>Confirmation of the quorum.</content>
+/// <content>Checks of the quorum and the disk, for health reports.</content>
 public sealed partial class GraftGroup
 {
+    /// <inheritdoc cref="LocalLog.IsDiskFull"/>
+    internal bool IsDiskFull => _actor.IsDiskFull;
+
     /// <summary>
     /// Waits until a quorum has confirmed the leader, as for a linearizable read, but not until any entry is applied.
     /// Fails like such a read, also if this node has halted.

@@ -130,6 +130,7 @@ internal sealed class MemberReports
             Version = typeof(GraftNode).Assembly.GetName().Version?.ToString(3) ?? "",
             Trouble = _runtime.Names.In(trouble),
             IsHalted = isHalted,
+            IsDiskFull = Array.Exists(_runtime.AllGroups(), static group => group.IsDiskFull),
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
             BackupAt = Volatile.Read(ref _backupTicks) is > 0 and long ticks
                 ? DateTimeOffset.UnixEpoch.AddTicks(ticks)
