@@ -111,6 +111,11 @@ public sealed class RaftOptions
 
     internal TimeSpan NoticeDelay => CommitNoticeDelay ?? Fraction(100);
 
+    /// <summary>
+    /// The longest that a group's only voter waits after its start before it campaigns, or null for no special limit.
+    /// </summary>
+    internal TimeSpan? SoleVoterDelayMax { get; init; }
+
     internal TimeSpan SnapshotStall => SnapshotStallTimeout ?? ElectionTimeout * 10;
 
     internal TimeSpan DiskStall => DiskStallTimeout ?? ElectionTimeout * 2;

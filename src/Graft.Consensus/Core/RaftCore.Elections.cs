@@ -72,6 +72,34 @@ public sealed partial class RaftCore
     private bool IsSticky =>
         _leader is not null || (_now < _leaderHeardAt + _options.ElectionTimeout && !Planted.NoStickiness);
 
+    // No other node holds a lease once a configuration with only our vote is known to be committed: either we committed
+    // it ourselves, or a leader did and thereby stepped down (thesis §4.2.2).
+    private void StartElectionTimer()
+    {
+        ResetElectionTimer();
+        if (
+            _options.SoleVoterDelayMax is { } delay
+            && IsSoleVoter(_memberships.Latest)
+            && IsSoleVoter(LastSettledMembership)
+        )
+        {
+            _electionAt = Instant.Earlier(_electionAt, _now + delay);
+        }
+    }
+
+    private bool IsSoleVoter(Membership membership)
+    {
+        foreach (Member member in membership.Members)
+        {
+            if (member.IsVoter && member.Id != _self)
+            {
+                return false;
+            }
+        }
+
+        return MayLead(membership);
+    }
+
     private void ResetElectionTimer()
     {
         // Randomize on every reset, so that two nodes that collided once don't keep colliding (thesis §3.4).

@@ -147,7 +147,7 @@ public sealed partial class RaftCore
         _leaderHeardAt = hasPast ? now : Instant.DistantPast;
         _follower = new FollowerState(leader: null, Incarnation.Unknown, _commit);
         _publishedMembership = _memberships.Latest;
-        ResetElectionTimer();
+        StartElectionTimer();
     }
 
     /// <summary>The ID of this node.</summary>

@@ -15,6 +15,9 @@ internal sealed class ClusterJoiner(
     NodeOptions options
 )
 {
+    // The first write waits for an election, which may take longer than the application allows for its own calls.
+    private static readonly TimeSpan WriteTimeoutMin = TimeSpan.FromSeconds(10);
+
     // Whether this start bootstraps the cluster. Also true if an earlier start created the directory without completing
     // the bootstrap (the process died, or the port was in use), so that this start completes the bootstrap.
     private readonly bool _isBootstrapping = options.Found && runtime.MayBootstrap;
@@ -43,11 +46,12 @@ internal sealed class ClusterJoiner(
         GroupId[] configured = [.. options.Groups.Prepend(GraftNode.DefaultGroup).Distinct()];
         if (own is not null && _isBootstrapping)
         {
-            await addresses.AnnounceAsync(own, cancellation);
+            TimeSpan timeout = options.DefaultTimeout > WriteTimeoutMin ? options.DefaultTimeout : WriteTimeoutMin;
+            await addresses.AnnounceAsync(own, timeout, cancellation);
             await ContextTasks.WhenAllAsync(
                 configured
                     .Where(static group => group != GraftNode.DefaultGroup)
-                    .Select(group => requests.CreateAtBootstrapAsync(group, own, cancellation))
+                    .Select(group => requests.CreateAtBootstrapAsync(group, own, timeout, cancellation))
             );
         }
         else if (own is not null && (options.HasSeeds || options.Found))

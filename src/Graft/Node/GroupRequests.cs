@@ -89,9 +89,14 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
     /// <summary>
     /// Creates a group that is configured on the bootstrapping node. Retries, because another node may join meanwhile.
     /// </summary>
-    internal async Task CreateAtBootstrapAsync(GroupId id, GroupActor first, CancellationToken cancellation)
+    internal async Task CreateAtBootstrapAsync(
+        GroupId id,
+        GroupActor first,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
     {
-        while (await TryCreateAsync(id, first.View.Membership, defaultTimeout, cancellation) is null)
+        while (await TryCreateAsync(id, first.View.Membership, timeout, cancellation) is null)
         {
             await Task.Delay(Pause, runtime.Clock.Time, cancellation);
         }

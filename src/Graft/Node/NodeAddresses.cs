@@ -57,9 +57,14 @@ internal sealed class NodeAddresses(
     }
 
     /// <summary>Writes this node's address into a group's log.</summary>
-    internal async Task AnnounceAsync(GroupActor group, CancellationToken cancellation)
+    internal async Task AnnounceAsync(GroupActor group, TimeSpan timeout, CancellationToken cancellation)
     {
-        await group.WriteAsync(WriteForm.Announce, AddressBook.Encode(Self, Announced), default, cancellation);
+        await group.WriteAsync(
+            WriteForm.Announce,
+            AddressBook.Encode(Self, Announced),
+            new WriteOptions { Timeout = timeout },
+            cancellation
+        );
     }
 
     /// <summary>
@@ -106,7 +111,7 @@ internal sealed class NodeAddresses(
                 GroupInfo info = await group.DescribeAsync();
                 if (!info.Addresses.Any(row => row.Node == Self && IsAnnounced(row.Address, isRepeated)))
                 {
-                    await AnnounceAsync(group, stopping);
+                    await AnnounceAsync(group, options.DefaultTimeout, stopping);
                 }
 
                 _announced.Add(group.Id);

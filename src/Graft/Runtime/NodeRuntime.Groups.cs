@@ -136,6 +136,7 @@ internal sealed partial class NodeRuntime
             Seed = _random.NextUInt64(),
             ElectionTimeout = setup.ElectionTimeout,
             EntryBytesMax = EntryBytesMax,
+            SoleVoterDelayMax = TimeSpan.FromSeconds(1),
             RestAfter = setup.ElectionTimeout * 4,
         };
         RestoreRequest? restore =
