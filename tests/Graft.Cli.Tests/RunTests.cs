@@ -72,6 +72,35 @@ public sealed class RunTests
         Assert.Equal(["serve"], start.Unchanged!.Command);
     }
 
+    [Theory]
+    [InlineData(true, "a:1,b:1", "0.0.0.0:9", "--advertise", "a:1", "-c", "a:1,b:1")]
+    [InlineData(false, "a:1,b:1", "127.0.0.1:9", "--advertise", "b:1", "-c", "a:1,b:1")]
+    [InlineData(false, "c:1", "[::]:9", "--advertise", "c:1", "-c", "a:1,b:1")]
+    [InlineData(true, "a:1", "--advertise", "a:1")]
+    [InlineData(true, Cluster, "0.0.0.0:4001", "-c", Cluster)]
+    [InlineData(false, "127.0.0.1:1,127.0.0.1:2", "0.0.0.0:2", "-c", "127.0.0.1:1,127.0.0.1:2")]
+    public void A_machine_is_identified_by_its_advertised_address(
+        bool bootstraps,
+        string machines,
+        params string[] typed
+    )
+    {
+        NodeStart start = Read([.. typed, "--database", "a.db", "--", "x"]);
+
+        Assert.Equal((bootstraps, machines), (start.Server.Found, string.Join(',', start.Unchanged!.Machines)));
+        Assert.Contains(start.Server.Advertised!.Value, start.Unchanged.Machines);
+    }
+
+    [Fact]
+    public void A_new_cluster_must_list_the_advertised_addresses()
+    {
+        FailureException refusal = Assert.Throws<FailureException>(() =>
+            Read("-c", Cluster, "--advertise", "a:1", "--database", "a.db", "--", "x")
+        );
+
+        Assert.Contains("127.0.0.1:4001 instead of a:1", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_election_timeout_defaults_to_three_seconds()
     {

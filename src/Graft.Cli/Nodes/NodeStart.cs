@@ -36,7 +36,7 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
 
     /// <summary>Decides whether a node without data bootstraps a cluster, and which nodes to contact first.</summary>
     /// <remarks>
-    /// Unless a flag decides, a node bootstraps a cluster if its listen address is the first peer, and all other nodes
+    /// Unless a flag decides, a node bootstraps a cluster if it is itself the first peer, and all other nodes
     /// join. If the list also has other nodes, those may already belong to a cluster. The first node then bootstraps
     /// only after all of them report having no data, and joins if any of them has a cluster.
     /// </remarks>
@@ -55,7 +55,7 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     {
         ImmutableArray<NodeAddress> others = seeds.RemoveAll(each => each == listen || each == advertised);
         return mayBootstrap is null
-            ? (seeds[0] == listen, others)
+            ? (seeds[0] == listen || seeds[0] == advertised, others)
             // With --bootstrap, ignore a peer list that excludes this node. Such a list is assumed to refer to another
             // cluster that the user also works with.
             : (mayBootstrap.Value, mayBootstrap.Value && others.Length == seeds.Length ? [] : others);

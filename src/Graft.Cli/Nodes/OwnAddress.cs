@@ -13,12 +13,7 @@ internal static class OwnAddress
     /// <exception cref="FailureException">None of the addresses belongs to this machine, or several do.</exception>
     internal static NodeAddress Find(IReadOnlyList<NodeAddress> listed)
     {
-        var own = NetworkInterface
-            .GetAllNetworkInterfaces()
-            .SelectMany(static card => card.GetIPProperties().UnicastAddresses)
-            .Select(static address => address.Address)
-            .ToHashSet();
-        NodeAddress[] found = [.. listed.Where(each => Resolve(each.Host).Any(own.Contains))];
+        NodeAddress[] found = FindAll(listed);
         return found is [var one]
             ? one
             : throw new FailureException(
@@ -37,6 +32,20 @@ internal static class OwnAddress
                     ],
                 }
             );
+    }
+
+    /// <summary>Returns this machine's address with the given port, or null unless exactly one is listed.</summary>
+    internal static NodeAddress? FindOnPort(IEnumerable<NodeAddress> listed, int port) =>
+        FindAll(listed.Where(each => each.Port == port)) is [var one] ? one : null;
+
+    private static NodeAddress[] FindAll(IEnumerable<NodeAddress> listed)
+    {
+        var own = NetworkInterface
+            .GetAllNetworkInterfaces()
+            .SelectMany(static card => card.GetIPProperties().UnicastAddresses)
+            .Select(static address => address.Address)
+            .ToHashSet();
+        return [.. listed.Where(each => Resolve(each.Host).Any(own.Contains))];
     }
 
     private static IPAddress[] Resolve(string host)

@@ -3,6 +3,7 @@ using System.Net;
 using Graft.Archive;
 using Graft.Network;
 using Graft.Programs;
+using Graft.Server;
 
 namespace Graft.Cli;
 
@@ -147,9 +148,11 @@ internal static class RunVerb
             before is [var typed] ? SeedList.ReadOne(typed, "run")
             : run.Seeds.Addresses is [var only] ? only
             : OwnAddress.Find(run.Seeds.Addresses);
-        NodeStart start = StartVerb.Read(run, listen);
+        NodeStart start = StartVerb.Read(run, listen, () =>
+            listen.IsAny && !run.Seeds.IsDefault ? OwnAddress.FindOnPort(run.Seeds.Addresses, listen.Port) : null
+        );
         start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
-        NodeAddress[] machines = [.. run.Seeds.Addresses.Contains(listen) ? run.Seeds.Addresses : [listen]];
+        NodeAddress[] machines = ReadMachines(run.Seeds, start.Server);
         ProgramOptions program = ReadProgram(run, command, machines, start.Server.DataDirectory!);
         CheckArchive(start.Server.Archive, program);
         return start with { Unchanged = program };
@@ -167,6 +170,25 @@ internal static class RunVerb
         ProgramOptions program = ReadProgram(run, command, [], Path.Join(directory, "graft-data"));
         _ = StartVerb.ReadElection(run);
         return new TrialPlan(run.Typed, program, directory, isFree);
+    }
+
+    // Members know each other by their advertised addresses, and the application's first start waits for a member at
+    // each of the returned addresses.
+    private static NodeAddress[] ReadMachines(SeedList seeds, ServerOptions server)
+    {
+        NodeAddress own = server.Advertised ?? server.Listen;
+        NodeAddress[] listed = [.. seeds.Addresses.Select(each => each == server.Listen ? own : each).Distinct()];
+        if (!listed.Contains(own))
+        {
+            return [own];
+        }
+
+        bool isFirstStart = server.Found && DataDirectory.IsNew(server.DataDirectory!);
+        return isFirstStart && listed.Length > 1 && !seeds.Addresses.Contains(own)
+            ? throw Failure.Usage(
+                $"-c must list the advertised address of each machine, but has {server.Listen} instead of {own}"
+            )
+            : listed;
     }
 
     private static (string[] Before, string[] Command) ReadCommand(Invocation run)

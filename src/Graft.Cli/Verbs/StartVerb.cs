@@ -258,12 +258,12 @@ internal static class StartVerb
     internal static NodeStart Read(Invocation run) => Read(run, ReadListen(run));
 
     /// <summary>Builds the startup configuration for a listen address that the caller has determined.</summary>
-    internal static NodeStart Read(Invocation run, NodeAddress listen)
+    internal static NodeStart Read(Invocation run, NodeAddress listen, Func<NodeAddress?>? findAdvertised = null)
     {
         ParseResult typed = run.Typed;
         NodeAddress? advertised = run.Text(Advertise, SettingCatalog.Advertise) is { } advertiseText
             ? SeedList.ReadOne(advertiseText, run.SourceOf(Advertise, SettingCatalog.Advertise))
-            : null;
+            : findAdvertised?.Invoke();
         (bool bootstraps, var join) = NodeStart.Decide(
             listen,
             advertised,
