@@ -49,7 +49,11 @@ internal sealed class ProgramApi(
             new Route(Path, RequiredPermission.Login) { Get = DescribeAsync },
             new Route(OutputPath, RequiredPermission.Administrator) { Get = WriteOutputAsync },
             new Route($"{Path}/backup", RequiredPermission.Administrator) { Get = BackUpAsync, IsStream = true },
-            new Route($"{Path}/restore", RequiredPermission.Administrator) { Post = restore.RestoreAsync },
+            new Route($"{Path}/restore", RequiredPermission.Administrator)
+            {
+                Selects = DatabaseSelection.Application,
+                Post = restore.RestoreAsync,
+            },
         ];
 
     private static JsonArray ArrayOf(IEnumerable<JsonNode> items) => [.. items];

@@ -33,14 +33,23 @@ internal sealed class ConsoleApi
                 Get = new TimelineApi(cluster, parts.Timeline).ListAsync,
             },
             new Route("/api/v1/metrics/history", RequiredPermission.Login) { Get = history.ReadAsync },
-            new Route("/api/v1/schema", RequiredPermission.Reading) { Get = schema.ReadAsync },
+            new Route("/api/v1/schema", RequiredPermission.Reading)
+            {
+                Selects = DatabaseSelection.Application,
+                Get = schema.ReadAsync,
+            },
             new Route("/api/v1/statements", RequiredPermission.ReadingAll)
             {
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = statements.ListAsync,
                 Delete = statements.ForgetAsync,
             },
-            new Route("/api/v1/plan", RequiredPermission.Reading) { Post = schema.PlanAsync, PostReads = true },
+            new Route("/api/v1/plan", RequiredPermission.Reading)
+            {
+                Selects = DatabaseSelection.Application,
+                Post = schema.PlanAsync,
+                PostReads = true,
+            },
         ];
     }
 

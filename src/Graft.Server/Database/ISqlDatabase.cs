@@ -26,8 +26,8 @@ internal interface ISqlDatabase
         new("Only a cluster whose state machine is SQLite has a replication mode.");
 
     /// <summary>
-    /// Selects one of the databases of a <c>graft run</c> application. Other servers have one database, and ignore the
-    /// name.
+    /// Selects one of the databases of a <c>graft run</c> application. Other servers have one database, and reject a
+    /// request with a name before it reaches a handler.
     /// </summary>
     ISqlDatabase Named(string? database) => this;
 

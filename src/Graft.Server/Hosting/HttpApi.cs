@@ -109,7 +109,12 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        if (context.WebSockets.IsWebSocketRequest)
+        string path = context.Request.Path.Value ?? "";
+        Route? found = Array.Find(_routes, route => route.Matches(path))
+            ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
+        bool isSocket = context.WebSockets.IsWebSocketRequest;
+        DatabaseParameter.Validate(exchange, isSocket ? null : found, _services.Cluster.HasApplication);
+        if (isSocket)
         {
             // libSQL clients connect to the configured URL, so accept a WebSocket on any path.
             await _logins.ExpectAccountsAsync(exchange.Aborted);
@@ -117,7 +122,6 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        string path = context.Request.Path.Value ?? "";
         if (_console is not null && ConsolePage.IsAt(path) && IsGet(context))
         {
             await _console.ServeAsync(context);
@@ -130,8 +134,6 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        Route? found = Array.Find(_routes, route => route.Matches(path))
-            ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
         RequiredPermission needs = found?.NeedsOf(context.Request.Method) ?? RequiredPermission.Login;
         try
         {

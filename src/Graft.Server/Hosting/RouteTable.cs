@@ -19,6 +19,7 @@ internal static class RouteTable
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files).Routes,
+            .. EmbeddedReplicas.Routes,
             .. parts.ApiRoutes(cluster, services.Vitals),
             .. parts.Routes(cluster),
         ];
@@ -38,16 +39,19 @@ internal static class RouteTable
         [
             new Route("/db/execute", RequiredPermission.Writing, IsPrefix: true)
             {
+                Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.ExecuteAsync),
             },
             new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
             {
+                Selects = DatabaseSelection.Application,
                 Get = transactions.Within(data.QueryAsync, isOfQuery: true),
                 Post = transactions.Within(data.QueryAsync, isOfQuery: true),
                 PostReads = true,
             },
             new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
             {
+                Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.RequestAsync),
             },
             new Route("/db/load", RequiredPermission.Everything, IsPrefix: true) { Post = files.LoadAsync },
@@ -58,6 +62,7 @@ internal static class RouteTable
             },
             new Route("/db/backup", RequiredPermission.ReadingAll, IsPrefix: true)
             {
+                Selects = DatabaseSelection.ApplicationOrOwn,
                 Get = files.BackupAsync,
                 IsStream = true,
             },
@@ -118,6 +123,7 @@ internal static class RouteTable
             new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
             new Route("/api/v1/transactions", RequiredPermission.Login)
             {
+                Selects = DatabaseSelection.Application,
                 Post = transactions.BeginAsync,
                 Delete = transactions.RollBackAsync,
             },

@@ -24,6 +24,15 @@ internal static class HranaNamespaces
     /// <summary>Returns the part of the request that selects another namespace, or null if there is none.</summary>
     internal static string? FindSelector(HttpRequest request)
     {
+        // These calls derive a namespace from the host name. They always fail, with an error that the client can read.
+        string path = request.Path.Value ?? "";
+        if (
+            path.StartsWith(EmbeddedReplicas.CallPrefix, StringComparison.Ordinal) && HttpMethods.IsPost(request.Method)
+        )
+        {
+            return null;
+        }
+
         foreach (string? value in request.Headers[Header])
         {
             if (value != Default)
@@ -40,7 +49,6 @@ internal static class HranaNamespaces
             }
         }
 
-        string path = request.Path.Value ?? "";
         bool isInPath =
             path.StartsWith(PathPrefix, StringComparison.Ordinal)
             && path[PathPrefix.Length..].Split('/', 2)[0] is not (Default or "");

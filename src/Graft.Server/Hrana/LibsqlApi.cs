@@ -22,7 +22,12 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
     internal IEnumerable<Route> Routes =>
         [
             new Route("/", RequiredPermission.Login) { Post = RunAsync },
-            new Route("/dump", RequiredPermission.ReadingAll) { Get = files.DumpAsync, IsStream = true },
+            new Route("/dump", RequiredPermission.ReadingAll)
+            {
+                Selects = DatabaseSelection.ApplicationOrOwn,
+                Get = files.DumpAsync,
+                IsStream = true,
+            },
             new Route("/health", RequiredPermission.Nothing) { Get = HealthAsync },
             new Route("/version", RequiredPermission.Nothing)
             {

@@ -29,6 +29,8 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// <summary>The permission required for methods other than <c>GET</c>, if different.</summary>
     internal RequiredPermission? NeedsToChange { get; init; }
 
+    internal DatabaseSelection Selects { get; init; }
+
     internal string Methods =>
         string.Join(
             ", ",

@@ -1,3 +1,4 @@
+using Graft.Server;
 using Graft.Sqlite;
 using Graft.Testing;
 
@@ -158,6 +159,36 @@ public sealed class ApplicationQueryTests
         Assert.StartsWith("400", named, StringComparison.Ordinal);
         Assert.Equal("1 2", await node.QueryAsync("SELECT n FROM t"));
         Assert.Equal("ä b", await node.QueryAsync("SELECT n FROM t", "--database", "shop.db"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task No_route_accepts_an_unknown_database()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
+        await node.RestoreAsync(node.WriteDatabase("shop.db", Shop));
+        await node.Server.Database.ExecuteAsync(
+            new SqlRequest([new SqlStatement("CREATE TABLE t(n)")]),
+            default,
+            Token
+        );
+        const string Refused = "^400 .*(database 'other'|read-only here)";
+
+        foreach (Route route in node.Server.Routes.Concat(node.Server.Calls))
+        {
+            string body = route.Path == "/api/v1/plan" ? """{"sql":"SELECT 1"}""" : """["SELECT 1"]""";
+            foreach (string more in (string[])["", "&tx=n1-1", "&queue", "&fmt=sql", "&compress", "&format=ndjson"])
+            {
+                string path = $"{route.Path}?database=other{more}";
+                Assert.Matches(Refused, await node.SendAsync(path, route.Post is null ? null : body) + path);
+            }
+        }
+
+        Assert.StartsWith(
+            "400",
+            await node.SendAsync("/db/load?database=shop.db", "DROP TABLE t"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

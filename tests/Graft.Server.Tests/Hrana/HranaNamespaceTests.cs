@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Graft.Server.Tests;
 
-/// <summary>A cluster has one database, so a request for another libSQL namespace must not reach it.</summary>
+/// <summary>A cluster has one database, so a request for another namespace or database must not reach it.</summary>
 public sealed class HranaNamespaceTests : IAsyncLifetime
 {
     private const string Pipeline =
@@ -68,6 +68,26 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/", ("x-namespace", "north")));
         Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/", ("x-namespace-bin", "bm9ydGg")));
         Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/dev/north"));
+    }
+
+    [Fact]
+    public async Task A_database_name_is_rejected_on_every_route()
+    {
+        foreach (Route route in _server.Server.Routes.Concat(_server.Server.Calls))
+        {
+            foreach (string method in route.Methods.Split(", "))
+            {
+                Assert.StartsWith(
+                    "400 database 'north' not found",
+                    await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"),
+                    StringComparison.Ordinal
+                );
+            }
+        }
+
+        Assert.Equal(HttpStatusCode.BadRequest, await ConnectAsync("/?database=north"));
+        Assert.StartsWith("400", await Client.GetAsync($"{CountTables}&database="), StringComparison.Ordinal);
+        Assert.StartsWith("200", await Client.GetAsync("/dump?database=:node:"), StringComparison.Ordinal);
     }
 
     [Fact]

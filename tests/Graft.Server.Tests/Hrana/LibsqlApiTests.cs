@@ -114,6 +114,26 @@ public sealed class LibsqlApiTests
     }
 
     [Fact]
+    public async Task Every_request_of_an_embedded_replica_is_told_that_it_is_unsupported()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        const string Text = "embedded replicas are not supported";
+
+        using HttpResponseMessage hello = await server.Client.SendAsync(
+            HttpMethod.Post,
+            "/wal_log.ReplicationLog/Hello",
+            headers: ("x-namespace-bin", "MTI3")
+        );
+
+        Assert.Matches($"^200 .\"current_generation\":\"{Text}", await server.Client.GetAsync("/info"));
+        Assert.Matches($"^400 {Text}", await server.Client.GetAsync("/export/1"));
+        Assert.Matches($"^404 {Text}", await server.Client.GetAsync("/sync/1/1/129"));
+        Assert.Matches($"^404 {Text}", await server.Client.PostAsync("/sync/1/1/2"));
+        Assert.Equal("12", HttpCaller.Header(hello, "grpc-status"));
+        Assert.Matches(Text, HttpCaller.Header(hello, "grpc-message"));
+    }
+
+    [Fact]
     public async Task A_load_of_a_D1_export_that_fails_names_the_commands_that_accept_it()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
