@@ -20,6 +20,9 @@ internal static class RowChangeText
                 $"{Words.Count(change.Count, "change")} at {change.Time.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}, "
                     + $"position {change.Position}"
             ),
+            RowChangeKind.Schema when change.Sql is "" =>
+                $"{change.Table}: the SQL of this {change.ObjectType} requires the permission read:sqlite_master",
+            RowChangeKind.Schema when change.LegacyAlterTable => $"{change.Sql} -- with legacy_alter_table=ON",
             RowChangeKind.Schema => change.Sql ?? "",
             RowChangeKind.Reset => $"{change.Table ?? "all tables"}: discard the rows that you have",
             _ => $"{change.Table}  {string.Join("  ", Values(change))}",
@@ -35,6 +38,11 @@ internal static class RowChangeText
             Write(json, "table", change.Table);
             Write(json, "objectType", change.ObjectType);
             Write(json, "sql", change.Sql);
+            if (change.LegacyAlterTable)
+            {
+                json.WriteBoolean("legacyAlterTable", true);
+            }
+
             Write(json, "rowid", change.NewRowId ?? change.OldRowId);
             Write(json, "oldRowid", change.NewRowId is { } id && id != change.OldRowId ? change.OldRowId : null);
             Write(json, "before", change.Columns, change.Before);

@@ -18,6 +18,12 @@ internal static class ChangeJson
         WriteText(json, "table", change.Table);
         WriteText(json, "object_type", change.ObjectType);
         WriteText(json, "sql", change.Sql);
+        if (change.LegacyAlterTable)
+        {
+            json.Name("legacy_alter_table");
+            json.Boolean(true);
+        }
+
         WriteRowId(json, "rowid", change.NewRowId ?? change.OldRowId, typing);
         WriteRowId(
             json,

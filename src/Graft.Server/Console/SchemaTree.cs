@@ -31,7 +31,6 @@ internal sealed class SchemaTree
     /// </param>
     internal SchemaTree(SqlAnswer answer, AccountRights rights)
     {
-        bool mayReadAll = rights.IsAdministrator || rights.Everywhere.HasFlag(TableAccess.Read);
         var found = new SqlResult?[QueryNames.Length];
         foreach (SqlResult result in answer.Results.Where(static result => result.Item >= 0))
         {
@@ -43,7 +42,9 @@ internal sealed class SchemaTree
             if (found[item] is not SqlRows)
             {
                 string? reason = ((found[item] as SqlFailure) ?? answer.Refusal)?.Message;
-                _missing.Add(mayReadAll && reason is not null ? $"{QueryNames[item]}: {reason}" : QueryNames[item]);
+                _missing.Add(
+                    rights.MayReadAll && reason is not null ? $"{QueryNames[item]}: {reason}" : QueryNames[item]
+                );
             }
         }
 
@@ -57,7 +58,7 @@ internal sealed class SchemaTree
             }
         }
 
-        if (mayReadAll)
+        if (rights.MayReadSchema)
         {
             AddTexts(SchemaRows.All(found[1]));
         }

@@ -36,6 +36,9 @@ public sealed record AccountRights(
     /// <summary>Whether the account may read all data, so that its queries need no permission checks.</summary>
     internal bool MayReadAll => IsAdministrator || Everywhere.HasFlag(TableAccess.Read);
 
+    /// <summary>Whether the account may see the SQL text of schema objects, which can name other tables.</summary>
+    internal bool MayReadSchema => May(TableAccess.Read, "sqlite_master");
+
     /// <summary>
     /// The names of the permissions, such as <c>admin</c>, <c>read</c>, <c>write</c> or <c>read:orders</c>.
     /// </summary>

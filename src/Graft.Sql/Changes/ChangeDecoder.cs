@@ -126,6 +126,7 @@ internal sealed class ChangeDecoder
             After = hasNew ? ReadValues(ref reader) : null,
             ObjectType = kind == ChangeRecordKind.Schema ? reader.ReadText("the length of an object type") : null,
             Sql = kind == ChangeRecordKind.Schema ? reader.ReadText("the length of a statement") : null,
+            LegacyAlterTable = kind == ChangeRecordKind.Schema && reader.Rest.Span is [1, ..],
         };
     }
 

@@ -20,7 +20,7 @@ internal enum ChangeRecordKind : byte
     /// <summary>Resets all tables.</summary>
     ResetAll = 7,
 
-    /// <summary>Gives the former name of the current table. A node never sends this record.</summary>
+    /// <summary>Gives the former or the new name of the current table. A node never sends this record.</summary>
     Renamed = 8,
 
     /// <summary>Contains the next bytes of records that are split over several parts.</summary>

@@ -37,8 +37,17 @@ public sealed class RowChange
     /// <summary>Gets the rowid of <see cref="After"/>; null in a <c>WITHOUT ROWID</c> table.</summary>
     public long? NewRowId { get; init; }
 
-    /// <summary>Gets the statement that repeats a schema change; otherwise null.</summary>
+    /// <summary>
+    /// Gets the statement that repeats a schema change; otherwise null. For a user who may not read
+    /// <c>sqlite_master</c>, the statement defines only a table's columns and primary key, or is empty.
+    /// </summary>
     public string? Sql { get; init; }
+
+    /// <summary>
+    /// Gets whether <see cref="Sql"/> must run under <c>PRAGMA legacy_alter_table=ON</c>, with foreign keys off, to
+    /// have the same effect as in the cluster.
+    /// </summary>
+    public bool LegacyAlterTable { get; init; }
 
     /// <summary>
     /// Gets the type of the object in a schema change: <c>table</c>, <c>index</c>, <c>view</c> or <c>trigger</c>. A

@@ -36,11 +36,22 @@ internal sealed class CapturedSchema
     internal static bool HasRows(SchemaObject each) => IsTable(each) && !each.IsVirtual;
 
     /// <summary>Writes a <see cref="ChangeRecordKind.Schema"/> record.</summary>
-    internal static void WriteRecord(SqlByteWriter writer, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql)
+    internal static void WriteRecord(
+        SqlByteWriter writer,
+        ReadOnlySpan<byte> type,
+        ReadOnlySpan<byte> sql,
+        bool isLegacy = false
+    )
     {
         int start = writer.Length;
         writer.WriteBlob(type);
         writer.WriteBlob(sql);
+        if (isLegacy)
+        {
+            // Subscribers of version 0.3.0 ignore the rest of the record.
+            writer.WriteNumber(1);
+        }
+
         ChangeRecord.Frame(writer, start, ChangeRecordKind.Schema);
     }
 

@@ -9,6 +9,7 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
     private const int KeptRecordBytesMax = 1 << 20;
 
     private readonly SqliteConnection _connection;
+    private readonly SqlRules _rules;
     private readonly PreUpdateApi _api;
     private readonly ChangeBuffer _buffer;
     private readonly SqliteStatement _enlist;
@@ -24,12 +25,14 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
     /// <summary>Installs the hooks. The connection must not have prepared any client's statement yet.</summary>
     internal ChangeCapture(
         SqliteConnection connection,
+        SqlRules rules,
         ChangeRetention retention,
         PageScratch scratch,
         IReadOnlyList<SchemaObject> objects
     )
     {
         (_connection, _api, _schema) = (connection, new PreUpdateApi(connection.Library), new CapturedSchema(objects));
+        _rules = rules;
         _buffer = new ChangeBuffer(scratch, retention.Bytes / 2);
         Table = new ChangeTable(connection, retention);
         LoadTables();
@@ -160,16 +163,36 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
     {
         SqlToken token = tokens[sql[tokens[3].Start] == (byte)'.' ? 4 : 2];
         SchemaObject? altered = before.Find(SqlTokenReader.NameOf(sql.Slice(token.Start, token.Length)).ToArray());
+        bool isLegacy = _rules.ExtendsRowChanges && _connection.Scalar("PRAGMA legacy_alter_table") is "1";
         if (altered is { } table)
         {
             SqlToken last = tokens[tokens.Count - 1];
-            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)]);
+            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)], isLegacy);
         }
 
         // A subscriber that didn't follow the table under its old name gets a reset.
         foreach (SchemaObject renamed in added)
         {
             Add(renamed.Name, altered is null ? ChangeRecordKind.Reset : ChangeRecordKind.Renamed, altered?.Name);
+
+            // So does one that doesn't follow the new name, whose copy would keep the table and its indexes forever.
+            if (_rules.ExtendsRowChanges && altered is { } former)
+            {
+                Add(former.Name, ChangeRecordKind.Renamed, renamed.Name);
+            }
+        }
+
+        // In legacy mode, a rename updates REFERENCES clauses only if foreign keys are on (renameTableFunc in alter.c).
+        // They are off in a copy, which therefore can't repeat that change.
+        if (isLegacy && added.Count > 0 && _connection.Scalar("PRAGMA foreign_keys") is "1")
+        {
+            foreach (SchemaObject child in _schema.DifferentFrom(before).Where(CapturedSchema.HasRows))
+            {
+                if (SqlText.Contains(child.Sql, "references"u8))
+                {
+                    Add(child.Name, ChangeRecordKind.Reset, []);
+                }
+            }
         }
     }
 
@@ -184,9 +207,9 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         }
     }
 
-    private void AddSchema(byte[] table, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql)
+    private void AddSchema(byte[] table, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql, bool isLegacy = false)
     {
-        CapturedSchema.WriteRecord(_record, type, sql);
+        CapturedSchema.WriteRecord(_record, type, sql, isLegacy);
         AddRecord(table, CapturedTable.Describe(table, hasRowId: false, []));
     }
 

@@ -63,7 +63,13 @@ internal sealed class ExecutorConnection : IDisposable
     {
         if (ChangeTable.ReadRetention(Session.Connection) is { } retention)
         {
-            Session.Capture = new ChangeCapture(Session.Connection, retention, scratch, Session.Names.Objects);
+            Session.Capture = new ChangeCapture(
+                Session.Connection,
+                Session.Rules,
+                retention,
+                scratch,
+                Session.Names.Objects
+            );
         }
     }
 

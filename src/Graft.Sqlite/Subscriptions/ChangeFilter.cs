@@ -3,13 +3,16 @@ using System.Security.Cryptography;
 
 namespace Graft.Sqlite;
 
-/// <summary>The tables that a subscriber has asked for and may read now.</summary>
+/// <summary>Selects the tables and the schema text that a subscriber has asked for and may read now.</summary>
 internal sealed class ChangeFilter
 {
     private readonly IReadOnlyList<string> _requested;
 
     // Null for all tables.
     private readonly HashSet<byte[]>? _tables;
+
+    // Null if the user may read all schema text.
+    private readonly AccountRights? _restricted;
 
     /// <exception cref="ChangeStreamException">The user may not read a requested table, or any table.</exception>
     internal ChangeFilter(IReadOnlyList<string> requested, string? user, AccountList accounts)
@@ -35,6 +38,7 @@ internal sealed class ChangeFilter
             }
         }
 
+        _restricted = rights is { MayReadSchema: false } ? rights : null;
         _tables = tables?.Select(NameText.Bytes).ToHashSet(NameComparer.Folding);
     }
 
@@ -65,12 +69,17 @@ internal sealed class ChangeFilter
         }
     }
 
+    /// <summary>Writes a schema record with the text that the user may read.</summary>
+    internal void WriteSchema(SqlByteWriter writer, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql) =>
+        CapturedSchema.WriteRecord(writer, type, _restricted is null ? sql : SchemaRedactor.Redact(sql, _restricted));
+
     /// <summary>Returns the records of a stored part that the subscriber receives.</summary>
     internal byte[] Apply(ReadOnlySpan<byte> records)
     {
         using var kept = new SqlByteWriter();
         ReadOnlySpan<byte> unwrittenTable = [];
         bool isIncluded = false;
+        bool isRedacted = false;
         while (!records.IsEmpty)
         {
             ReadOnlySpan<byte> record = records[..ChangeRecord.SizeOf(records)];
@@ -80,6 +89,9 @@ internal sealed class ChangeFilter
             {
                 isIncluded = Includes(BlobAt(BlobAt(record[1..])));
                 unwrittenTable = record;
+
+                // Schema records follow a table record without columns, and rows never do.
+                isRedacted = _restricted is not null && AfterBlob(BlobAt(record[1..])) is [0, 0];
             }
             else if (
                 kind == ChangeRecordKind.ResetAll
@@ -88,8 +100,20 @@ internal sealed class ChangeFilter
             {
                 record = kind == ChangeRecordKind.Renamed ? ResetRecord : record;
                 unwrittenTable.CopyTo(kept.Take(unwrittenTable.Length));
-                record.CopyTo(kept.Take(record.Length));
                 unwrittenTable = [];
+                if (isRedacted && kind == ChangeRecordKind.Schema)
+                {
+                    ReadOnlySpan<byte> body = BlobAt(record[1..]);
+                    WriteSchema(kept, BlobAt(body), BlobAt(AfterBlob(body)));
+                }
+                else if (isRedacted && kind == ChangeRecordKind.Fragment)
+                {
+                    RedactFragment(kept, BlobAt(record[1..]));
+                }
+                else
+                {
+                    record.CopyTo(kept.Take(record.Length));
+                }
             }
         }
 
@@ -97,6 +121,30 @@ internal sealed class ChangeFilter
     }
 
     private static ReadOnlySpan<byte> ResetRecord => [(byte)ChangeRecordKind.Reset, 0];
+
+    // A statement that spans several parts can't be rewritten from one of them. Its first fragment becomes one item,
+    // because an event stream resumes by counting items.
+    private static void RedactFragment(SqlByteWriter kept, ReadOnlySpan<byte> fragment)
+    {
+        if (fragment.Length < ChangeParts.Bytes || fragment[0] != (byte)ChangeRecordKind.Schema)
+        {
+            return;
+        }
+
+        Network.Varint.Read(fragment[1..], out _, out int used);
+        ReadOnlySpan<byte> type = fragment.Slice(2 + used, fragment[1 + used]);
+        if (type.SequenceEqual("table"u8))
+        {
+            ChangeRecord.Write(kept, ChangeRecordKind.Reset, []);
+        }
+        else if (NameText.Of(type) is "index" or "view" or "trigger")
+        {
+            CapturedSchema.WriteRecord(kept, type, []);
+        }
+    }
+
+    private static ReadOnlySpan<byte> AfterBlob(ReadOnlySpan<byte> bytes) =>
+        bytes[SqlByteWriter.SizeOfBlob(BlobAt(bytes).Length)..];
 
     private static ReadOnlySpan<byte> BlobAt(ReadOnlySpan<byte> bytes)
     {

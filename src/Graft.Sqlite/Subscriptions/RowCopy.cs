@@ -13,6 +13,9 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
     private readonly SqlByteWriter _records = new();
     private readonly List<string> _tables = [];
     private IEnumerator<bool>? _source;
+
+    // Has the user's permissions as of the current page.
+    private ChangeFilter? _filter;
     private ChangeRow _newest;
     private int _sent;
     private bool _isExhausted;
@@ -64,6 +67,7 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
 
     private void Fill(ChangeQuery query, ChangeFilter filter)
     {
+        _filter = filter;
         if (_source is null)
         {
             reader.Begin();
@@ -109,7 +113,7 @@ internal sealed class RowCopy(Reader reader, string? user) : IDisposable
             CapturedTable? table = CapturedSchema.HasRows(each) ? new CapturedTable(connection, each) : null;
             byte[] header = table?.Record ?? CapturedTable.Describe(each.Table, hasRowId: false, []);
             header.CopyTo(_records.Take(header.Length));
-            CapturedSchema.WriteRecord(_records, each.Type, each.Sql);
+            _filter!.WriteSchema(_records, each.Type, each.Sql);
             yield return true;
             using SqliteStatement? scan = table?.PrepareScan(connection);
             while (scan?.StepOrThrow() == true)

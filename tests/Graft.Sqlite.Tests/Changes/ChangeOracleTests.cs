@@ -175,7 +175,8 @@ public sealed class ChangeOracleTests
             {
                 List<RowChange> changes = await subscription.DrainAsync();
                 changes.ForEach(mirror.Apply);
-                await mirror.AssertEqualAsync(database);
+                Assert.False(mirror.IsInTransaction);
+                await mirror.AssertEqualAsync(query => database.QueryAsync(query));
 
                 // Resets would hide any mistake.
                 int count = changes.Count(static change => change.Kind == RowChangeKind.Reset);
@@ -192,7 +193,8 @@ public sealed class ChangeOracleTests
         await using ChangeSubscription late = database.Subscribe(options);
         using var copy = new Mirror();
         (await late.DrainAsync()).ForEach(copy.Apply);
-        await copy.AssertEqualAsync(database);
+        Assert.False(copy.IsInTransaction);
+        await copy.AssertEqualAsync(query => database.QueryAsync(query));
         return resets;
     }
 }

@@ -6,9 +6,19 @@ internal static class ChangeTesting
     internal static readonly ChangeRetention Smallest = new(TimeSpan.FromDays(1), ChangeRetention.BytesMin);
 
     /// <summary>Opens a database under effects replication, with row changes on.</summary>
-    internal static async Task<TestDatabase> OpenAsync(ChangeRetention? retention = null, TimeProvider? time = null)
+    internal static async Task<TestDatabase> OpenAsync(
+        ChangeRetention? retention = null,
+        TimeProvider? time = null,
+        SqlRules? rules = null
+    )
     {
-        TestDatabase database = await TestDatabase.OpenAsync(options => options with { Time = time ?? options.Time });
+        TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Time = time ?? options.Time,
+                Rules = rules ?? options.Rules,
+            }
+        );
         if (!database.ReplicatesEffects)
         {
             await database.SwitchAsync(database.Machine.SwitchCommand(onlyIfNew: false));

@@ -11,11 +11,13 @@ internal sealed class Mirror : IDisposable
 
     private const string Objects =
         "SELECT type, name, sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' "
-        + "AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE type='shadow') ORDER BY 1, 2";
+        + "AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE type='shadow')";
 
     private SqliteConnection _connection = Open();
     private long _committed;
     private long _count;
+
+    internal bool IsInTransaction => _count != 0;
 
     public void Dispose() => _connection.Dispose();
 
@@ -34,6 +36,7 @@ internal sealed class Mirror : IDisposable
                 (_committed, _count) = (change.Position, -1);
                 break;
             case RowChangeKind.Schema:
+                _connection.Execute($"PRAGMA legacy_alter_table={change.LegacyAlterTable}");
                 _connection.Execute(change.Sql!);
                 break;
             default:
@@ -45,19 +48,31 @@ internal sealed class Mirror : IDisposable
     }
 
     /// <summary>Asserts that a database has the same schema and rows, including rowids and storage classes.</summary>
-    internal async Task AssertEqualAsync(TestDatabase database)
+    /// <param name="query">Queries that database.</param>
+    /// <param name="only">The only table that the mirror must have; null for all tables.</param>
+    internal async Task AssertEqualAsync(Func<string, Task<SqlAnswer>> query, string? only = null)
     {
-        Assert.Equal(0, _count);
-        Assert.Equal(await database.RowsAsync(Objects), Rows(Objects));
+        string filter = only is null ? "" : $"AND tbl_name='{only}'";
+        Assert.Equal(Values(await query($"{Objects} {filter} ORDER BY 1, 2")), Run($"{Objects} ORDER BY 1, 2", []));
         const string Tables =
             "SELECT name FROM pragma_table_list WHERE type='table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
         foreach (string table in TableShape.Column(_connection, Tables))
         {
-            string rowId = TableShape.RowIdOf(_connection, table) is { } name ? $"{name}, " : "";
-            string all = $"SELECT {rowId}* FROM {TableShape.Quoted(table)} NOT INDEXED";
-            var rows = (SqlRows)(await database.QueryAsync(all)).Results[0];
-            Assert.Equal(Enumerable.Range(0, rows.Count).SelectMany(row => rows[row].ToArray()), Run(all, []));
+            await AssertRowsEqualAsync(query, table);
         }
+    }
+
+    internal async Task AssertRowsEqualAsync(Func<string, Task<SqlAnswer>> query, string table)
+    {
+        string rowId = TableShape.RowIdOf(_connection, table) is { } name ? $"{name}, " : "";
+        string all = $"SELECT {rowId}* FROM {TableShape.Quoted(table)} NOT INDEXED";
+        Assert.Equal(Values(await query(all)), Run(all, []));
+    }
+
+    private static IEnumerable<SqlValue> Values(SqlAnswer answer)
+    {
+        var rows = (SqlRows)answer.Results[0];
+        return Enumerable.Range(0, rows.Count).SelectMany(row => rows[row].ToArray());
     }
 
     private static SqliteConnection Open()
@@ -112,9 +127,6 @@ internal sealed class Mirror : IDisposable
 
     private static SqlValue[] WithRowId(long? rowId, IReadOnlyList<SqlValue> values) =>
         rowId is { } id ? [SqlValue.FromInteger(id), .. values] : [.. values];
-
-    private string Rows(string sql) =>
-        string.Join('\n', Run(sql, []).Chunk(3).Select(static row => string.Join('|', row)));
 
     private List<SqlValue> Run(string sql, SqlValue[] parameters)
     {
