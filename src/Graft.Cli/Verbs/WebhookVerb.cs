@@ -61,10 +61,16 @@ internal static class WebhookVerb
             FromOption("now")
         );
         var url = new Argument<string>("url") { Description = "The receiver's http or https URL" };
+        var rows = new Option<bool>("--rows")
+        {
+            Description =
+                "Send all existing rows first, unless --from specifies a position, and again whenever a migration or "
+                + "a restore replaces them",
+        };
         var verb = new GraftVerb("add", "Add a webhook, and print its signing secret, which can't be shown again")
         {
             Arguments = { name, url },
-            Options = { table, from },
+            Options = { table, from, rows },
             Examples = ["graft webhook add billing https://billing.example/hook --table orders"],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -81,6 +87,12 @@ internal static class WebhookVerb
                 if (position is { } after)
                 {
                     json.WriteNumber("from", after);
+                }
+
+                // Nodes of version 0.3.0 reject this field.
+                if (run.Typed.GetValue(rows))
+                {
+                    json.WriteBoolean("rows", true);
                 }
 
                 json.WriteEndObject();
@@ -127,7 +139,8 @@ internal static class WebhookVerb
             Remarks =
             [
                 "To skip a transaction that the receiver rejects, pass the position of that",
-                "transaction to --from.",
+                "transaction to --from. If the webhook was added with --rows, --from now sends a",
+                "new copy of the rows.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -173,6 +186,7 @@ internal static class WebhookVerb
     private static IReadOnlyList<string> Row(JsonElement webhook)
     {
         string Field(string name) => webhook.GetProperty(name).ToString();
+        bool IsSet(string name) => webhook.TryGetProperty(name, out JsonElement flag) && flag.GetBoolean();
 
         string tables = string.Join(", ", webhook.GetProperty("tables").EnumerateArray());
         return
@@ -180,7 +194,12 @@ internal static class WebhookVerb
             Field("name"),
             Field("state"),
             Field("position"),
-            tables.Length > 0 ? tables : "all",
+            (tables.Length > 0 ? tables : "all")
+                + (
+                    IsSet("copying") ? " (copying rows)"
+                    : IsSet("rows") ? " (with rows)"
+                    : ""
+                ),
             Field("url"),
             Field("error")
                 + (Field("failed_position") is { Length: > 0 } position ? $"; failing at position {position}" : "")

@@ -57,12 +57,16 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             ["failing_since"] = progress.FailingSince is { } since ? ChangeJson.TimeOf(since) : null,
             ["failed_position"] = progress.FailedPosition > 0 ? progress.FailedPosition : null,
             ["lag_seconds"] = (long)status.Lag.TotalSeconds,
+            ["rows"] = webhook.IncludesRows,
+            ["copying"] = progress.NeedsCopy,
         };
     }
 
-    private static (string Name, string Url, string[] Tables, long? From) ReadDefinition(ReadOnlyMemory<byte> body)
+    private static (string Name, string Url, string[] Tables, long? From, bool Rows) ReadDefinition(
+        ReadOnlyMemory<byte> body
+    )
     {
-        (string? name, string? url, string[] tables, long? from) = (null, null, [], null);
+        (string? name, string? url, string[] tables, long? from, bool rows) = (null, null, [], null, false);
         foreach (JsonProperty member in (JsonTree.ReadObject(body) ?? throw Malformed()).EnumerateObject())
         {
             switch (member)
@@ -82,15 +86,21 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
                     when member.Value.TryGetInt64(out long position) && position >= 0:
                     from = position;
                     break;
+                case { Name: "rows", Value.ValueKind: JsonValueKind.True or JsonValueKind.False }:
+                    rows = member.Value.GetBoolean();
+                    break;
                 default:
                     throw Malformed();
             }
         }
 
-        return (name ?? throw Malformed(), url ?? throw Malformed(), tables, from);
+        return (name ?? throw Malformed(), url ?? throw Malformed(), tables, from, rows);
 
         static RequestRefusedException Malformed() =>
-            new("""the body must be {"name":"…","url":"…"}, optionally with "tables":["…"] and "from":POSITION""");
+            new(
+                """the body must be {"name":"…","url":"…"}, optionally """
+                    + """with "tables":["…"], "from":POSITION and "rows":true"""
+            );
     }
 
     private async Task ListAsync(RequestContext exchange)
@@ -102,7 +112,9 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
     private async Task AddAsync(RequestContext exchange)
     {
         changes.RequireSupport();
-        (string name, string url, string[] tables, long? from) = ReadDefinition(await exchange.ReadBodyAsync());
+        (string name, string url, string[] tables, long? from, bool rows) = ReadDefinition(
+            await exchange.ReadBodyAsync()
+        );
         if (
             name.Length is 0 or > NameLengthMax
             || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
@@ -113,11 +125,23 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             );
         }
 
+        bool isUpgraded = (await CatchUpAsync(exchange)).ExtendsRowChanges;
+        if (rows && !isUpgraded)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                "a webhook can send copies of rows only once all members run version 0.4.0 or later; finish the "
+                    + "upgrade, and check graft status"
+            );
+        }
+
         string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
         var webhook = new Webhook(name, id, ValidateUrl(url), tables, NewSecret())
         {
             Cluster = cluster.Node.Cluster.Value,
-            Progress = await StartAtAsync(exchange, new ChangeStreamOptions { From = from, Tables = tables }),
+            IncludesRows = rows,
+            PartLimits = isUpgraded ? [WebhookMessageBuilder.DefaultLimit] : [],
+            Progress = await StartAtAsync(exchange, new ChangeStreamOptions { From = from, Tables = tables }, rows),
         };
         await PutAsync(exchange, webhook, showsSecret: true);
     }
@@ -132,7 +156,11 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
     private async Task PauseAsync(RequestContext exchange)
     {
         Webhook webhook = await FindAsync(exchange);
-        var progress = new WebhookProgress(webhook.Progress.Position) { IsSuspended = true };
+        var progress = new WebhookProgress(webhook.Progress.Position)
+        {
+            IsSuspended = true,
+            NeedsCopy = webhook.Progress.NeedsCopy,
+        };
         await PutAsync(exchange, webhook with { Revision = webhook.Revision + 1, Progress = progress });
     }
 
@@ -145,9 +173,19 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
         }
 
         Webhook webhook = await FindAsync(exchange);
-        long? from = exchange.Parameters.Has("now")
-            ? null
-            : exchange.Parameters.Count("from") ?? webhook.Progress.Position;
+        if (webhook.Progress.NeedsCopy && exchange.Parameters.Has("from"))
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"webhook {webhook.Name} hasn't finished its copy of the rows; resume it without a position, which "
+                    + "sends a new copy"
+            );
+        }
+
+        long? from =
+            exchange.Parameters.Has("now") || webhook.Progress.NeedsCopy
+                ? null
+                : exchange.Parameters.Count("from") ?? webhook.Progress.Position;
         var options = new ChangeStreamOptions
         {
             From = from,
@@ -160,7 +198,7 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             {
                 Revision = webhook.Revision + 1,
                 Cluster = cluster.Node.Cluster.Value,
-                Progress = await StartAtAsync(exchange, options),
+                Progress = await StartAtAsync(exchange, options, webhook.IncludesRows),
             }
         );
     }
@@ -205,22 +243,32 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
 
     // Checks the setting, the tables and the position by reading the first page. Position 0 is never stored,
     // because a later sender would start at a newer change without noticing the gap.
-    private async Task<WebhookProgress> StartAtAsync(RequestContext exchange, ChangeStreamOptions options)
+    private async Task<WebhookProgress> StartAtAsync(
+        RequestContext exchange,
+        ChangeStreamOptions options,
+        bool includesRows
+    )
     {
         await using ChangeSubscription subscription = database.Subscribe(options);
         try
         {
             await subscription.NextAsync(TimeSpan.Zero, exchange.Aborted);
-            return new WebhookProgress(subscription.Start ?? subscription.Position ?? 0);
+            return new WebhookProgress(subscription.Start ?? subscription.Position ?? 0)
+            {
+                NeedsCopy = includesRows && options.From is null,
+            };
         }
         catch (ChangeStreamException refused)
         {
             ChangeFailure failure = ChangeFailure.Of(refused);
+            string remedy = includesRows
+                ? "Continue from now, which sends a new copy of the rows"
+                : "Bring the receiver up to date in another way, and continue from now, or from 0 for the oldest "
+                    + "retained change";
             throw new RequestRefusedException(
                 failure.IsTransient ? failure.Status : StatusCodes.Status409Conflict,
                 failure.Status == StatusCodes.Status410Gone
-                    ? $"the changes after position {options.From} aren't available. Bring the receiver up to date in "
-                        + "another way, and continue from now, or from 0 for the oldest retained change"
+                    ? $"the changes after position {options.From} aren't available. {remedy}"
                     : failure.Message
             );
         }

@@ -56,7 +56,7 @@ internal sealed class WebhookClient(IReadOnlyList<string> hosts, TimeProvider ti
     {
         WebhookFailure? failure =
             Uri.TryCreate(webhook.Url, UriKind.Absolute, out Uri? url) && WebhookAllowList.Allows(hosts, url)
-                ? await PostAsync(url, webhook, message, cancellation)
+                ? await PostAsync(url, webhook, message, isRepeat: false, cancellation)
                 : new WebhookFailure("the leader was started without --webhook-host for the receiver's host");
         Interlocked.Increment(ref failure is null ? ref _delivered : ref _failed);
         return failure;
@@ -66,6 +66,7 @@ internal sealed class WebhookClient(IReadOnlyList<string> hosts, TimeProvider ti
         Uri url,
         Webhook webhook,
         WebhookMessage message,
+        bool isRepeat,
         CancellationToken cancellation
     )
     {
@@ -97,6 +98,12 @@ internal sealed class WebhookClient(IReadOnlyList<string> hosts, TimeProvider ti
             return new WebhookFailure($"the receiver didn't respond within {AttemptTimeout.TotalSeconds} s");
         }
         catch (HttpRequestException failed)
+            when (!isRepeat && failed.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.Unknown)
+        {
+            // The receiver may have closed a pooled connection just as the next part was sent.
+            return await PostAsync(url, webhook, message, isRepeat: true, cancellation);
+        }
+        catch (HttpRequestException failed)
         {
             return new WebhookFailure(
                 failed.HttpRequestError switch
@@ -120,6 +127,9 @@ internal sealed class WebhookClient(IReadOnlyList<string> hosts, TimeProvider ti
                 + (status is >= 300 and < 400 ? ", and redirects aren't followed" : ""),
             IsFinal: response.StatusCode == HttpStatusCode.Gone,
             retry?.Delta ?? (retry?.Date - now) ?? default
-        );
+        )
+        {
+            IsTooLarge = response.StatusCode == HttpStatusCode.RequestEntityTooLarge,
+        };
     }
 }

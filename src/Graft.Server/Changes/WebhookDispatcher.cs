@@ -22,8 +22,11 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
     private readonly ILogger? _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Running> _running = [];
+
+    // The revisions that this leader has stored, and whose senders haven't started yet.
+    private readonly Dictionary<string, long> _ownRevisions = [];
     private readonly Task _loop;
-    private TaskCompletionSource _errorChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _urgentChange = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long? _savedAt;
 
     /// <param name="node">This node.</param>
@@ -84,12 +87,13 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
             await _group.WaitAsync(ReadConsistency.Linearizable, default, term.Token);
             while (_store.Current.Count > 0)
             {
-                var errorChanged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                Volatile.Write(ref _errorChanged, errorChanged);
+                var urgentChange = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Volatile.Write(ref _urgentChange, urgentChange);
                 Task next = _store.Next;
                 await ReconcileAsync(term.Token);
+                await ReviseAsync(term.Token);
                 await SaveAsync(_savedAt is not { } at || _time.GetElapsedTime(at) >= SaveInterval, term.Token);
-                await Task.WhenAny(next, errorChanged.Task, Task.Delay(CheckInterval, _time, term.Token));
+                await Task.WhenAny(next, urgentChange.Task, Task.Delay(CheckInterval, _time, term.Token));
                 term.Token.ThrowIfCancellationRequested();
             }
         }
@@ -111,6 +115,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
             // After a clean shutdown or a transfer of leadership, the next leader has little to repeat.
             await SaveAsync(isDue: true, CancellationToken.None);
             _running.Clear();
+            _ownRevisions.Clear();
         }
 
         _stopping.Token.ThrowIfCancellationRequested();
@@ -141,10 +146,41 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
             )
             {
                 var sender = new WebhookSender(webhook, Client, _time, () =>
-                    Volatile.Read(ref _errorChanged).TrySetResult()
-                );
+                    Volatile.Read(ref _urgentChange).TrySetResult()
+                )
+                {
+                    IsClusterUpgraded = () => _database.Machine!.ExtendsRowChanges,
+                    OwnsRevision = _ownRevisions.Remove(webhook.Id, out long own) && own == webhook.Revision,
+                };
                 _running.Add(new Running(sender, _database, term));
             }
+        }
+    }
+
+    // The next call of ReconcileAsync replaces the sender of each revised webhook.
+    private async Task ReviseAsync(CancellationToken term)
+    {
+        foreach (Webhook revised in _running.Select(static each => each.Sender.NextRevision).OfType<Webhook>())
+        {
+            if (await TryWriteAsync(new WebhookChange.Put(revised), term))
+            {
+                _ownRevisions[revised.Id] = revised.Revision;
+            }
+        }
+    }
+
+    // After a failure, the next check tries again.
+    private async Task<bool> TryWriteAsync(WebhookChange change, CancellationToken cancellation)
+    {
+        try
+        {
+            var options = new WriteOptions { Timeout = cancellation.CanBeCanceled ? SaveInterval : CheckInterval };
+            WriteResult written = await _group.WriteAsync(WebhookCodec.Encode(change), options, cancellation);
+            return SqlWire.DecodeAnswer(written.Answer).FirstFailure is null;
+        }
+        catch (GraftException)
+        {
+            return false;
         }
     }
 
@@ -159,7 +195,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
             select (stored, progress),
         ];
         (Webhook Stored, WebhookProgress Progress)[] urgent = Array.FindAll(changed, static each =>
-            each.Stored.Progress.Error != each.Progress.Error
+            each.Stored.Progress.DiffersInState(each.Progress)
         );
         if (urgent.Length == 0 && (changed.Length == 0 || !isDue))
         {
@@ -170,24 +206,22 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
             .. changed.Select(static each => (each.Stored.Name, each.Stored.Id, each.Stored.Revision, each.Progress)),
         ]);
         _savedAt = _time.GetTimestamp();
-        try
+        if (!await TryWriteAsync(report, cancellation) || _logger is null)
         {
-            var options = new WriteOptions { Timeout = cancellation.CanBeCanceled ? SaveInterval : CheckInterval };
-            await _group.WriteAsync(WebhookCodec.Encode(report), options, cancellation);
-        }
-        catch (GraftException)
-        {
-            // Delivery continues, and the next check tries again.
             return;
         }
 
-        foreach ((Webhook stored, WebhookProgress progress) in _logger is null ? [] : urgent)
+        foreach (
+            (Webhook stored, WebhookProgress progress) in urgent.Where(static each =>
+                each.Stored.Progress.Error != each.Progress.Error
+            )
+        )
         {
             string what =
                 progress.Error.Length == 0 ? "is no longer failing"
                 : progress.IsSuspended ? $"has stopped: {progress.Error}"
                 : $"is failing: {progress.Error}";
-            LogState(_logger!, stored.Name, what);
+            LogState(_logger, stored.Name, what);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -12,6 +13,12 @@ namespace Graft.Server;
 /// <param name="Body">The JSON body.</param>
 internal sealed record WebhookMessage(string Id, long Position, ReadOnlyMemory<byte> Body)
 {
+    /// <summary>The limit that would split this message; null if it has one change, or is already small.</summary>
+    internal WebhookPartLimit? SmallerLimit { get; init; }
+
+    /// <summary>The table of the message's only change; null if the message has several changes.</summary>
+    internal string? SingleChangeTable { get; init; }
+
     /// <summary>
     /// Returns the symmetric signature of Standard Webhooks 1.0.0: HMAC-SHA256 over the ID, the attempt's timestamp and
     /// the body, joined by periods (https://github.com/standard-webhooks/standard-webhooks, "Signature scheme").

@@ -6,22 +6,38 @@ namespace Graft.Server;
 /// <param name="webhook">The definition, and the progress to continue from.</param>
 /// <param name="client">Makes the attempts.</param>
 /// <param name="time">The clock for the backoff.</param>
-/// <param name="onErrorChanged">Called when delivery starts or stops failing, or fails for another reason.</param>
-internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeProvider time, Action onErrorChanged)
+/// <param name="onUrgentChange">Called when the error changes, a copy ends, or a revision must be stored.</param>
+internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeProvider time, Action onUrgentChange)
 {
+    private const int UsualBodyBytesMax = 100_000;
+    private const int ReportedNameLengthMax = 128;
+
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BackoffMax = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryAfterMax = TimeSpan.FromHours(1);
 
     private WebhookProgress _progress = webhook.Progress;
+    private Webhook? _nextRevision;
 
     internal Webhook Webhook => webhook;
 
     /// <summary>The current progress, which may be ahead of the replicated progress. Thread-safe.</summary>
     internal WebhookProgress Progress => Volatile.Read(ref _progress);
 
-    /// <summary>Runs until canceled, or until the webhook can't continue without an administrator.</summary>
+    /// <summary>Returns whether all members can store part limits, which those of version 0.3.0 can't.</summary>
+    internal Func<bool> IsClusterUpgraded { get; init; } = static () => true;
+
+    /// <summary>Whether this leader stored the revision, so no other sender can report a copy as done.</summary>
+    internal bool OwnsRevision { get; init; }
+
+    /// <summary>The revision to store before a new sender continues; null if there is none. Thread-safe.</summary>
+    internal Webhook? NextRevision => Volatile.Read(ref _nextRevision);
+
+    // The time is stored in milliseconds, and must compare equal after a round trip.
+    private DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>Runs until canceled, or until the webhook needs an administrator or a new revision.</summary>
     internal async Task RunAsync(
         Func<ChangeStreamOptions, ChangeSubscription> subscribe,
         CancellationToken cancellation
@@ -31,7 +47,8 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         {
             var options = new ChangeStreamOptions
             {
-                From = Progress.Position,
+                From = Progress.NeedsCopy ? null : Progress.Position,
+                IncludeRows = webhook.IncludesRows,
                 Tables = webhook.Tables,
                 AllowsMissingTables = true,
             };
@@ -63,6 +80,28 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
             _ => lost.Message,
         };
 
+    private static string Describe(WebhookFailure failure, WebhookMessage message)
+    {
+        string size =
+            $"{failure.Reason}; the message has {message.Body.Length} bytes"
+            + (
+                message.SingleChangeTable is { Length: <= ReportedNameLengthMax } table
+                    ? $" for a single change of table {table}"
+                    : ""
+            );
+        return failure switch
+        {
+            { IsTooLarge: true } when message.SmallerLimit is null =>
+                $"{size} and can't be split, so raise the receiver's body limit",
+            { IsTooLarge: true } => $"{size}, and is split once all members are upgraded",
+
+            // Some receivers close the connection, or respond with another status.
+            { IsFinal: false } when message.Body.Length > UsualBodyBytesMax =>
+                $"{size}, which may exceed the receiver's body limit",
+            _ => failure.Reason,
+        };
+    }
+
     private async Task SendAllAsync(ChangeSubscription subscription, CancellationToken cancellation)
     {
         var messages = new WebhookMessageBuilder(webhook);
@@ -70,18 +109,38 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         {
             foreach (RowChange change in await ReadAsync(subscription, cancellation))
             {
+                if (webhook.IncludesRows && change.Kind == RowChangeKind.Reset)
+                {
+                    // Once the receiver has discarded its rows, no leader may continue from a position.
+                    if (!(Progress.NeedsCopy && OwnsRevision))
+                    {
+                        Revise(webhook with { Progress = Progress with { NeedsCopy = true } });
+                        return;
+                    }
+
+                    messages.BeginCopy();
+                }
+
                 if (messages.Add(change) is { } message)
                 {
-                    Set(Progress with { PendingSince = change.Time });
+                    // A copy has the time of the last write, which says nothing about the lag.
+                    Set(
+                        Progress with
+                        {
+                            PendingSince = Progress.NeedsCopy ? Progress.PendingSince ?? Now : change.Time,
+                        }
+                    );
                     if (!await DeliverAsync(message, cancellation))
                     {
                         return;
                     }
+
+                    await subscription.KeepCopyAsync(cancellation);
                 }
 
                 if (change.Kind == RowChangeKind.Commit)
                 {
-                    Set(Progress with { Position = change.Position });
+                    Set(Progress with { Position = change.Position, NeedsCopy = false });
                 }
             }
 
@@ -114,7 +173,13 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
 
                 return page;
             }
-            catch (GraftException failure) when (failure is not ChangeStreamException)
+            catch (GraftException failure)
+                when (failure
+                        is not ChangeStreamException
+                        {
+                            Error: not (ChangeStreamError.CopyLost or ChangeStreamError.TooManyCopies)
+                        }
+                )
             {
                 // A single failure is normal during a change of leader or a shutdown.
                 if (isRetry)
@@ -131,14 +196,40 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         }
     }
 
-    private void ClearError() => Set(new WebhookProgress(Progress.Position) { PendingSince = Progress.PendingSince });
+    private void ClearError() =>
+        Set(
+            new WebhookProgress(Progress.Position)
+            {
+                PendingSince = Progress.PendingSince,
+                NeedsCopy = Progress.NeedsCopy,
+            }
+        );
+
+    private void Revise(Webhook revised)
+    {
+        Volatile.Write(ref _nextRevision, revised with { Revision = webhook.Revision + 1 });
+        onUrgentChange();
+    }
 
     private async Task<bool> DeliverAsync(WebhookMessage message, CancellationToken cancellation)
     {
         TimeSpan backoff = BackoffMin;
         while (await client.SendAsync(webhook, message, cancellation) is { } failure)
         {
-            Fail(failure.Reason, message.Position, failure.IsFinal);
+            bool isUpgraded = IsClusterUpgraded();
+            if (failure.IsTooLarge && message.SmallerLimit is { } limit)
+            {
+                if (isUpgraded)
+                {
+                    Revise(webhook.WithLimit(limit) with { Progress = Progress });
+                    return false;
+                }
+
+                // Continue soon after the upgrade.
+                backoff = Min(backoff, Wait);
+            }
+
+            Fail(Describe(failure, message), message.Position, failure.IsFinal, failure.IsTooLarge && isUpgraded);
             if (failure.IsFinal)
             {
                 return false;
@@ -157,24 +248,23 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
 
     private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 
-    // The time is stored in milliseconds, and must compare equal after a round trip.
-    private void Fail(string reason, long failedPosition, bool isFinal) =>
+    private void Fail(string reason, long failedPosition, bool isFinal, bool isOversized = false) =>
         Set(
             Progress with
             {
                 Error = reason,
-                FailingSince = Progress.FailingSince
-                    ?? DateTimeOffset.FromUnixTimeMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds()),
+                FailingSince = Progress.FailingSince ?? Now,
                 FailedPosition = failedPosition,
                 IsSuspended = isFinal,
+                IsOversized = isOversized,
             }
         );
 
     private void Set(WebhookProgress progress)
     {
-        if (Interlocked.Exchange(ref _progress, progress).Error != progress.Error)
+        if (Interlocked.Exchange(ref _progress, progress).DiffersInState(progress))
         {
-            onErrorChanged();
+            onUrgentChange();
         }
     }
 }

@@ -52,7 +52,7 @@ internal sealed record WebhookStatus(Webhook Webhook, string State, string Error
         WebhookProgress progress = webhook.Progress;
 
         // An active webhook's replicated position lags, so only its sender can tell whether it was overtaken.
-        bool isOvertaken = progress.Position > 0 && progress.Position < oldestPosition;
+        bool isOvertaken = progress is { Position: > 0, NeedsCopy: false } && progress.Position < oldestPosition;
         TimeSpan lag =
             progress is { IsSuspended: false, PendingSince: { } since } && since < now ? now - since : default;
         bool isLagging = lag >= (lagLimit ?? FailingMax);
@@ -73,13 +73,18 @@ internal sealed record WebhookStatus(Webhook Webhook, string State, string Error
                 true
             ),
             { Error: "" } => new(webhook, "active", "", false),
-            { FailedPosition: > 0 } when progress.FailedPosition < oldestPosition => new(
+            { FailedPosition: > 0, NeedsCopy: false } when progress.FailedPosition < oldestPosition => new(
                 webhook,
                 "failing",
                 $"{progress.Error}, and {Overtaken}",
                 true
             ),
-            _ => new(webhook, "failing", progress.Error, isLagging || now - progress.FailingSince >= FailingMax),
+            _ => new(
+                webhook,
+                "failing",
+                progress.Error,
+                isLagging || progress.IsOversized || now - progress.FailingSince >= FailingMax
+            ),
         };
         return status with { Lag = lag };
     }

@@ -31,7 +31,7 @@ internal sealed record ChangeQuery(ChangeQueryKind Kind, IReadOnlyList<string> T
     internal static ChangeQuery Decode(ReadOnlyMemory<byte> query)
     {
         var reader = new SqlByteReader(query[2..]);
-        var kind = (ChangeQueryKind)reader.ReadNumber("an operation", 0, (long)ChangeQueryKind.EndCopy);
+        var kind = (ChangeQueryKind)reader.ReadNumber("an operation", 0, (long)ChangeQueryKind.KeepCopy);
         string[] tables = new string[reader.ReadCount("a number of tables", 1)];
         for (int i = 0; i < tables.Length; i++)
         {

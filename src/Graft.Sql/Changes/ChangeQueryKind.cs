@@ -14,4 +14,7 @@ internal enum ChangeQueryKind : byte
 
     ContinueCopy = 3,
     EndCopy = 4,
+
+    /// <summary>Restarts the idle timeout of a copy. Nodes of version 0.3.0 reject this operation.</summary>
+    KeepCopy = 5,
 }

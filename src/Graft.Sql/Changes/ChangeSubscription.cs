@@ -118,6 +118,23 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         return changes;
     }
 
+    /// <summary>Keeps the node from abandoning the running copy while the caller works through a page.</summary>
+    internal async ValueTask KeepCopyAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            if (_copy is { } copy)
+            {
+                var keep = new ChangeQuery(ChangeQueryKind.KeepCopy, []) { CopyId = copy.CopyId };
+                _copy = await SendAsync(keep, ReadConsistency.LocalAt(copy.Node), cancellation);
+            }
+        }
+        catch (GraftException)
+        {
+            // If the copy is lost, reading its next page fails.
+        }
+    }
+
     private static bool IsReset(RowChange change) => change.Kind == RowChangeKind.Reset;
 
     // Returns whether the page with the new scope continues the stream. One transaction must not be filtered in two

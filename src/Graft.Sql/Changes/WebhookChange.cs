@@ -8,7 +8,7 @@ internal abstract record WebhookChange
 
     internal sealed record Remove(string Name) : WebhookChange;
 
-    /// <summary>Records the leader's progress. Skips each webhook that an administrator has changed since.</summary>
+    /// <summary>Records the leader's progress. Skips each webhook whose revision has changed since.</summary>
     internal sealed record Report(
         IReadOnlyList<(string Name, string Id, long Revision, WebhookProgress Progress)> Items
     ) : WebhookChange;

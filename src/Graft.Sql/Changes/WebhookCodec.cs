@@ -1,11 +1,19 @@
 namespace Graft.Sqlite;
 
 /// <summary>Encodes and decodes <see cref="SqlCommandKind.Webhooks"/> commands and stored webhooks.</summary>
+/// <remarks>
+/// Version 0.3.0 knows neither the fields after the progress nor any flag but the first. They are written only if they
+/// are used, which requires rule set 5.
+/// </remarks>
 internal static class WebhookCodec
 {
     private const byte PutOperation = 1;
     private const byte RemoveOperation = 2;
     private const byte ReportOperation = 3;
+
+    private const int SuspendedFlag = 1;
+    private const int CopyFlag = 2;
+    private const int OversizedFlag = 4;
 
     private const long UnixMillisecondsMax = 253_402_300_799_999;
 
@@ -87,12 +95,27 @@ internal static class WebhookCodec
         writer.WriteText(webhook.PreviousSecret);
         writer.WriteNumber(webhook.PreviousSecretExpires?.ToUnixTimeMilliseconds() ?? 0);
         Write(writer, webhook.Progress);
+        if (webhook.IncludesRows || webhook.PartLimits.Count > 0)
+        {
+            writer.WriteNumber(webhook.IncludesRows ? 1 : 0);
+            writer.WriteNumber(webhook.PartLimits.Count);
+            foreach (WebhookPartLimit limit in webhook.PartLimits)
+            {
+                writer.WriteNumber(limit.Position);
+                writer.WriteNumber(limit.Part);
+                writer.WriteNumber(limit.Bytes);
+            }
+        }
     }
 
     private static void Write(SqlByteWriter writer, WebhookProgress progress)
     {
         writer.WriteNumber(progress.Position);
-        writer.WriteNumber(progress.IsSuspended ? 1 : 0);
+        writer.WriteNumber(
+            (progress.IsSuspended ? SuspendedFlag : 0)
+                | (progress.NeedsCopy ? CopyFlag : 0)
+                | (progress.IsOversized ? OversizedFlag : 0)
+        );
         writer.WriteText(progress.Error);
         writer.WriteNumber(progress.FailingSince?.ToUnixTimeMilliseconds() ?? 0);
         writer.WriteNumber(progress.FailedPosition);
@@ -120,7 +143,24 @@ internal static class WebhookCodec
             PreviousSecret = reader.ReadText("the length of a secret"),
             PreviousSecretExpires = ReadTime(ref reader),
             Progress = ReadProgress(ref reader),
+            IncludesRows = reader.Remaining > 0 && reader.ReadNumber("whether a webhook includes rows", 0, 1) == 1,
+            PartLimits = ReadPartLimits(ref reader),
         };
+    }
+
+    private static WebhookPartLimit[] ReadPartLimits(ref SqlByteReader reader)
+    {
+        var limits = new WebhookPartLimit[reader.Remaining > 0 ? reader.ReadCount("the number of part limits", 3) : 0];
+        for (int i = 0; i < limits.Length; i++)
+        {
+            limits[i] = new WebhookPartLimit(
+                reader.ReadNumber("a position", 0, long.MaxValue),
+                reader.ReadNumber("the number of a part", 0, long.MaxValue),
+                (int)reader.ReadNumber("the size of a part", 1, int.MaxValue)
+            );
+        }
+
+        return limits;
     }
 
     private static WebhookChange.Report ReadReport(ref SqlByteReader reader)
@@ -139,15 +179,21 @@ internal static class WebhookCodec
         return new WebhookChange.Report(items);
     }
 
-    private static WebhookProgress ReadProgress(ref SqlByteReader reader) =>
-        new(reader.ReadNumber("a position", 0, long.MaxValue))
+    private static WebhookProgress ReadProgress(ref SqlByteReader reader)
+    {
+        long position = reader.ReadNumber("a position", 0, long.MaxValue);
+        long flags = reader.ReadNumber("the state of a webhook", 0, SuspendedFlag | CopyFlag | OversizedFlag);
+        return new WebhookProgress(position)
         {
-            IsSuspended = reader.ReadNumber("whether a webhook is suspended", 0, 1) == 1,
+            IsSuspended = (flags & SuspendedFlag) != 0,
+            NeedsCopy = (flags & CopyFlag) != 0,
+            IsOversized = (flags & OversizedFlag) != 0,
             Error = reader.ReadText("the length of an error"),
             FailingSince = ReadTime(ref reader),
             FailedPosition = reader.ReadNumber("a position", 0, long.MaxValue),
             PendingSince = ReadTime(ref reader),
         };
+    }
 
     private static long ReadRevision(ref SqlByteReader reader) => reader.ReadNumber("a revision", 1, long.MaxValue - 1);
 

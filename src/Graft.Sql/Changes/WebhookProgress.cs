@@ -7,6 +7,12 @@ internal sealed record WebhookProgress(long Position)
     /// <summary>Whether nothing is sent until an administrator resumes the webhook.</summary>
     internal bool IsSuspended { get; init; }
 
+    /// <summary>Whether the receiver needs a copy of the tables instead of the changes after the position.</summary>
+    internal bool NeedsCopy { get; init; }
+
+    /// <summary>Whether the receiver rejects the size of a message that can't be split.</summary>
+    internal bool IsOversized { get; init; }
+
     /// <summary>Why the last attempt failed, or empty. Never contains the URL, which may hold a token.</summary>
     internal string Error { get; init; } = "";
 
@@ -18,4 +24,7 @@ internal sealed record WebhookProgress(long Position)
 
     /// <summary>The commit time of the transaction that is being sent; null if the sender has caught up.</summary>
     internal DateTimeOffset? PendingSince { get; init; }
+
+    /// <summary>Returns whether the difference should be replicated at once, unlike an advance of the cursor.</summary>
+    internal bool DiffersInState(WebhookProgress other) => (Error, NeedsCopy) != (other.Error, other.NeedsCopy);
 }

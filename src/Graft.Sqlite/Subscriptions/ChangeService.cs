@@ -148,7 +148,10 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
             }
 
             IReadOnlyList<string> tables = query.Kind == ChangeQueryKind.BeginCopy ? query.Tables : copy.Tables;
-            ChangePage page = await copy.ReadAsync(query, new ChangeFilter(tables, user, accounts.Current));
+            ChangePage page =
+                query.Kind == ChangeQueryKind.KeepCopy
+                    ? new ChangePage()
+                    : await copy.ReadAsync(query, new ChangeFilter(tables, user, accounts.Current));
             if (page.Committed == 0)
             {
                 (page.CopyId, copy) = (Copies.Keep(copy), null);

@@ -25,8 +25,11 @@ internal sealed class WebhookReceiver : IAsyncDisposable
 
     internal Uri Url => new($"{_web.Urls.First()}/hook?token=private");
 
-    /// <summary>The statuses of the next responses. Later responses have status 204.</summary>
+    /// <summary>The statuses of the next responses, where -1 closes the connection. Later ones are 204.</summary>
     internal System.Collections.Concurrent.ConcurrentQueue<int> Statuses { get; } = new();
+
+    /// <summary>The size above which a body gets status 413.</summary>
+    internal int BodyBytesMax { get; set; } = int.MaxValue;
 
     internal static async Task<WebhookReceiver> StartAsync()
     {
@@ -45,9 +48,18 @@ internal sealed class WebhookReceiver : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context)
     {
+        if (Statuses.TryDequeue(out int status) && status < 0)
+        {
+            context.Abort();
+            return;
+        }
+
         using var body = new StreamReader(context.Request.Body);
         IHeaderDictionary headers = context.Request.Headers;
-        context.Response.StatusCode = Statuses.TryDequeue(out int status) ? status : 204;
+        context.Response.StatusCode =
+            status > 0 ? status
+            : headers.ContentLength > BodyBytesMax ? 413
+            : 204;
         context.Response.Headers.Location = "/redirected";
         context.Response.Headers.RetryAfter = status == 429 ? "90" : default;
         _requests.Writer.TryWrite(
@@ -56,10 +68,18 @@ internal sealed class WebhookReceiver : IAsyncDisposable
                 headers["webhook-id"].ToString(),
                 headers["webhook-timestamp"].ToString(),
                 headers["webhook-signature"].ToString(),
-                await body.ReadToEndAsync(context.RequestAborted)
+                await body.ReadToEndAsync(context.RequestAborted),
+                context.Response.StatusCode
             )
         );
     }
 
-    internal sealed record Request(string Path, string Id, string Timestamp, string Signatures, string Body);
+    internal sealed record Request(
+        string Path,
+        string Id,
+        string Timestamp,
+        string Signatures,
+        string Body,
+        int Status
+    );
 }

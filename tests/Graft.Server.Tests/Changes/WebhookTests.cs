@@ -84,7 +84,7 @@ public sealed class WebhookTests
         receiver.Statuses.Enqueue(410);
         await server.Client.PostAsync("/api/v1/webhooks", $$"""{"name":"hook","url":"{{receiver.Url}}","from":0}""");
         Assert.Contains("\"rowid\":1,", (await receiver.NextAsync()).Body, StringComparison.Ordinal);
-        await WaitUntilStoppedAsync(server);
+        await WaitAsync(server, static progress => progress.IsSuspended);
 
         for (int i = 0; i < 4; i++)
         {
@@ -168,7 +168,7 @@ public sealed class WebhookTests
         receiver.Statuses.Enqueue(410);
 
         await ExecuteAsync(server, "INSERT INTO t VALUES (1, 1)");
-        await WaitUntilStoppedAsync(server);
+        await WaitAsync(server, static progress => progress.IsSuspended);
 
         string all = "";
         foreach (
@@ -239,6 +239,22 @@ public sealed class WebhookTests
         Assert.Contains("--webhook-host", failure!.Reason, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_closed_connection_is_retried_at_once()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        using var client = new WebhookClient([receiver.Url.Authority], TimeProvider.System);
+        receiver.Statuses.Enqueue(-1);
+
+        WebhookFailure? failure = await client.SendAsync(
+            new Webhook("hook", "0", receiver.Url.AbsoluteUri, [], "AAAA"),
+            new WebhookMessage("msg", 1, "{}"u8.ToArray()),
+            TestContext.Current.CancellationToken
+        );
+
+        Assert.Null(failure);
+    }
+
     // Only compares strings.
     [Theory]
     [InlineData("hooks.example", "https://HOOKS.example:8443/a", true)]
@@ -274,11 +290,11 @@ public sealed class WebhookTests
         Assert.Equal("stopped", WebhookStatus.Of(failing, new ClusterId(2), 10, start).State);
     }
 
-    private static async Task WaitUntilStoppedAsync(SqliteServer server)
+    internal static async Task WaitAsync(SqliteServer server, Func<WebhookProgress, bool> holds)
     {
         using CancellationTokenSource bound = HangLimit.Start();
         WebhookStore store = server.Server.Database.Machine.Webhooks;
-        for (Task next = store.Next; !store.Current[0].Progress.IsSuspended; next = store.Next)
+        for (Task next = store.Next; !store.Current.Any(each => holds(each.Progress)); next = store.Next)
         {
             await next.WaitAsync(bound.Token);
         }

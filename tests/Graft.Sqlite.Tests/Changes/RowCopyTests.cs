@@ -62,6 +62,33 @@ public sealed class RowCopyTests
     }
 
     [Fact]
+    public async Task A_copy_that_is_kept_outlives_the_idle_timeout()
+    {
+        var time = new VirtualTime();
+        await using TestDatabase database = await ChangeTesting.OpenAsync(time: time);
+        await database.WriteAsync(TwoPages);
+        await using ChangeSubscription copy = database.Subscribe(new ChangeStreamOptions { IncludeRows = true });
+        await copy.PageAsync();
+
+        while (time.Elapsed < TimeSpan.FromMinutes(1))
+        {
+            using ITimer step = time.CreateTimer(
+                static _ => { },
+                null,
+                TimeSpan.FromSeconds(20),
+                Timeout.InfiniteTimeSpan
+            );
+            time.MoveToNext().ForEach(static timer => timer());
+            await copy.KeepCopyAsync(TestContext.Current.CancellationToken);
+        }
+
+        Assert.Equal(
+            [RowChangeKind.Row, RowChangeKind.Commit],
+            (await copy.DrainAsync()).Select(static change => change.Kind)
+        );
+    }
+
+    [Fact]
     public async Task One_account_cannot_hold_all_copies()
     {
         await using TestDatabase database = await ChangeTesting.OpenAsync();

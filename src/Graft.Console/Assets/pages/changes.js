@@ -13,7 +13,7 @@ import { literalOf } from '../sql/values.js';
  * @typedef {{ op: string, position?: number, table?: string, sql?: string, before?: Row, after?: Row, time?: string,
  *   code?: string, error?: string }} Item One line of `/api/v1/changes`.
  * @typedef {{ key: number, op: string, table: string, text: string, time?: string }} Shown
- * @typedef {{ name: string, state: string, url: string, error: string | null }} Webhook
+ * @typedef {{ name: string, state: string, url: string, copying?: boolean, error: string | null }} Webhook
  */
 
 const shownMax = 200;
@@ -184,7 +184,7 @@ export default function changes(page) {
               key: hook => hook.name,
               columns: [
                 { name: 'Name', cell: hook => hook.name },
-                { name: 'State', cell: hook => hook.state },
+                { name: 'State', cell: hook => (hook.copying ? `${hook.state}, copying rows` : hook.state) },
                 { name: 'URL', cell: hook => hook.url },
                 { name: 'Error', isWide: true, cell: hook => hook.error && h('span.error-text', hook.error) },
               ],
