@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Commits an interactive transaction that ran on one node: every node replays the transaction's calls at the commit's
-/// log position.
+/// Commits an interactive transaction that ran on one node, by replaying its calls at the commit's log position. The
+/// replay runs on the leader, or on every node under statement replication.
 /// </summary>
 /// <remarks>
 /// The transaction commits only if every call produces the result that the client saw. Otherwise nothing is applied.
