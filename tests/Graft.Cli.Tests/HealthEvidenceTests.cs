@@ -99,6 +99,20 @@ public sealed class HealthEvidenceTests
     }
 
     [Fact]
+    public void The_check_passes_only_when_every_step_of_a_failover_is_complete()
+    {
+        MembersView view = View(7, 7);
+        MemberHealth complete = Application(isUp: true) with { Pages = View(9, 9) };
+
+        Assert.Matches("^OK ", Check(complete));
+        Assert.Matches("^WARNING .*has not caught up", Check(complete with { Lagging = [view.Members[1]] }));
+        Assert.Matches("^WARNING .*lag is unknown", Check(complete with { IsLagUnknown = true }));
+        Assert.Matches("^WARNING .*no health report", Check(complete with { Unreported = [view.Members[2]] }));
+
+        string Check(MemberHealth vitals) => StatusCheck.Of(view, vitals).Summary;
+    }
+
+    [Fact]
     public void Every_format_says_that_the_application_is_moving()
     {
         MembersView view = View(7, 7) with { Leader = Third };

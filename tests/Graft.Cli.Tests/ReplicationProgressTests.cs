@@ -309,15 +309,8 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     }
 
     // On an overloaded machine, any node can appear to be down for a while.
-    internal static async Task UntilAsync(Func<Task<string>> query, params string[] expected)
-    {
-        long began = TimeProvider.System.GetTimestamp();
-        while (await query() is var text && !expected.All(part => text.Contains(part, StringComparison.Ordinal)))
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < HangLimit.Duration, text);
-            await Task.Delay(100, Token);
-        }
-    }
+    internal static Task UntilAsync(Func<Task<string>> query, params string[] expected) =>
+        Poll.UntilAsync(query, text => expected.All(part => text.Contains(part, StringComparison.Ordinal)));
 
     // Three voters, of which the last has the given progress.
     internal static MembersView View(ulong last, ulong match, CatchUpPhase phase = CatchUpPhase.CaughtUp)

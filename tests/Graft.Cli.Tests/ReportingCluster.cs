@@ -63,8 +63,9 @@ internal sealed class ReportingCluster : IAsyncDisposable
             Servers.Add(await GraftServer.StartAsync(options, parts, Token));
         }
 
-        await OtherGroupsTests.UntilAsync(Servers[0].Node.Group(), static view =>
-            view.Membership.IncomingVoters.Length == 3
+        await Poll.UntilAsync(
+            () => Servers[0].Node.Group().Roster.ListAsync(HangLimit.Duration, Token),
+            static view => view is { IsChanging: false, Membership.IncomingVoters.Length: 3 }
         );
     }
 

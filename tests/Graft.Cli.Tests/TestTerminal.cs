@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -28,16 +29,34 @@ internal sealed partial class TestTerminal
             Error = new StringWriter(_error) { NewLine = "\n" },
             Variable = name => Variables.GetValueOrDefault(name),
             Time = Time,
+            Simulated = Simulated,
         };
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
+    internal SimulatedNetwork? Simulated { get; init; }
+
     internal Task<int> RunAsync(params string[] typed) => GraftProgram.RunAsync(typed, Terminal);
 
     /// <summary>Runs graft and asserts its exit code.</summary>
+    /// <remarks>
+    /// If the code requires a real cluster's response, the timeout defaults to the hang limit. The command's short,
+    /// fixed waits for a member are followed by an attempt with that timeout.
+    /// </remarks>
     internal async Task<TestTerminal> ExpectAsync(int code, params string[] typed)
     {
-        int ended = await RunAsync(typed);
+        bool needsResponse = (FailureCode)code is 0 or FailureCode.Auth or FailureCode.Refused or FailureCode.Sql;
+        Terminal terminal = Terminal;
+        if (needsResponse && Simulated is null && typed.Contains("-c", StringComparer.Ordinal))
+        {
+            terminal = terminal with
+            {
+                Variable = name =>
+                    Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? HangLimit.Argument : null),
+            };
+        }
+
+        int ended = await GraftProgram.RunAsync(typed, terminal);
         Assert.True(code == ended, $"graft {string.Join(' ', typed)} ended with {ended}, not {code}:\n{Out}\n{Error}");
         return this;
     }

@@ -29,7 +29,10 @@ internal sealed class Connection : IAsyncDisposable
             BackOffMax = BackOffMax,
             Credential = run.Credential,
         };
-        Client = new GraftClient(options, ClientSeams.OfMachine(new SocketNetworkOptions { Tls = run.TlsForCalls }));
+        Client = new GraftClient(
+            options,
+            run.Terminal.Simulated?.Seams ?? ClientSeams.OfMachine(new SocketNetworkOptions { Tls = run.TlsForCalls })
+        );
     }
 
     internal GraftClient Client { get; }

@@ -23,34 +23,35 @@ internal sealed class NodeHttp : IDisposable
     internal NodeHttp(Invocation run, IReadOnlyList<NodeAddress> nodes)
     {
         _run = run;
-        var network = new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls });
+        INetwork network = run.CreateNetwork();
         Node = nodes[0];
         _http = new HttpClient(
-            new SocketsHttpHandler
-            {
-                ConnectTimeout = run.Timeout,
-                UseProxy = false,
-                AllowAutoRedirect = false,
-                ConnectCallback = async (_, cancellation) =>
+            run.Terminal.Simulated?.CreateHttpHandler()
+                ?? new SocketsHttpHandler
                 {
-                    foreach (NodeAddress node in nodes.SkipLast(1))
+                    ConnectTimeout = run.Timeout,
+                    UseProxy = false,
+                    AllowAutoRedirect = false,
+                    ConnectCallback = async (_, cancellation) =>
                     {
-                        try
+                        foreach (NodeAddress node in nodes.SkipLast(1))
                         {
-                            IConnection connection = await network.ConnectAsync(node, cancellation);
-                            Node = node;
-                            return new ConnectionStream(connection);
+                            try
+                            {
+                                IConnection connection = await network.ConnectAsync(node, cancellation);
+                                Node = node;
+                                return new ConnectionStream(connection);
+                            }
+                            catch (IOException)
+                            {
+                                // Try the next node. Only the last node's error is reported.
+                            }
                         }
-                        catch (IOException)
-                        {
-                            // Try the next node. Only the last node's error is reported.
-                        }
-                    }
 
-                    Node = nodes[^1];
-                    return new ConnectionStream(await network.ConnectAsync(nodes[^1], cancellation));
-                },
-            }
+                        Node = nodes[^1];
+                        return new ConnectionStream(await network.ConnectAsync(nodes[^1], cancellation));
+                    },
+                }
         )
         {
             // A database transfer can take arbitrarily long. The caller must cancel a stalled one.

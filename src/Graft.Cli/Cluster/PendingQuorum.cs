@@ -31,7 +31,10 @@ internal static class PendingQuorum
         while (isPending(result) && time.GetElapsedTime(began) < run.Timeout)
         {
             // The query reports a cancellation in the form that the caller expects.
-            await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, time, cancellation)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
             result = await query();
         }
 

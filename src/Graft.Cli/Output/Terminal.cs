@@ -55,6 +55,9 @@ internal sealed record Terminal
 
     internal required TimeProvider Time { get; init; }
 
+    /// <summary>The network of a test, or null for real sockets.</summary>
+    internal SimulatedNetwork? Simulated { get; init; }
+
     /// <summary>
     /// Receives resources that are normally released by process exit, when the process will outlive the command.
     /// </summary>

@@ -155,6 +155,10 @@ internal sealed class Invocation
             ? length
             : throw Failure.Usage($"{source}: expected a duration such as 500ms, 5s or 1m, found '{text}'");
 
+    /// <summary>Creates the transport for calls to the nodes.</summary>
+    internal INetwork CreateNetwork() =>
+        Terminal.Simulated?.Seams.Network ?? new SocketNetwork(new SocketNetworkOptions { Tls = TlsForCalls });
+
     /// <summary>Returns <see cref="Timeout"/>, or the limit if there is one and it is shorter.</summary>
     internal TimeSpan TimeoutAtMost(TimeSpan? limit) => limit < Timeout ? limit.Value : Timeout;
 

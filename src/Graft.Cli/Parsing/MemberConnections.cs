@@ -53,7 +53,7 @@ internal sealed class MemberConnections
                 ConnectTimeout = timeout,
                 HelloTimeout = timeout,
             },
-            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
+            run.CreateNetwork(),
             node,
             run.Terminal.Time,
             cancellation

@@ -172,7 +172,7 @@ internal static class BootstrapVerb
     ) =>
         CallConnection.OpenAsync(
             new CallConnectionOptions { Expected = expected, Credential = run.Credential },
-            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
+            run.CreateNetwork(),
             run.Seeds.First,
             run.Terminal.Time,
             cancellation

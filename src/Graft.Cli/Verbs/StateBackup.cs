@@ -241,7 +241,7 @@ internal static class StateBackup
     ) =>
         CallConnection.OpenAsync(
             new CallConnectionOptions { Cluster = cluster, Credential = run.Credential },
-            new SocketNetwork(new SocketNetworkOptions { Tls = run.TlsForCalls }),
+            run.CreateNetwork(),
             node,
             run.Terminal.Time,
             cancellation

@@ -199,7 +199,8 @@ internal static class StatusVerb
     )
     {
         Task<MembersQuery?> leaderQuery = MembersQuery.QueryAsync(run, cancellation);
-        bool isSlow = await Task.WhenAny(leaderQuery, Task.Delay(LeaderTimeout, cancellation)) != leaderQuery;
+        bool isSlow =
+            await Task.WhenAny(leaderQuery, Task.Delay(LeaderTimeout, run.Terminal.Time, cancellation)) != leaderQuery;
         LeaderlessQuery? localViews =
             (isSlow || await leaderQuery is null) && run.OutageTimeout < run.Timeout
                 ? await LeaderlessQuery.QueryAsync(run, cancellation)

@@ -96,14 +96,11 @@ internal sealed class ArchivedServer : IAsyncDisposable
     internal async Task AwaitReportAsync(ulong write)
     {
         var index = new LogIndex(write);
-        while (
-            !(await Group.ReadEntriesAsync(index, cancellation: Token)).Entries.Any(entry =>
+        await Poll.UntilAsync(async () =>
+            (await Group.ReadEntriesAsync(index, cancellation: Token)).Entries.Any(entry =>
                 StateReport.Read(entry)?.About >= index
             )
-        )
-        {
-            await Task.Yield();
-        }
+        );
     }
 
     /// <summary>Seals all new log entries into one segment.</summary>

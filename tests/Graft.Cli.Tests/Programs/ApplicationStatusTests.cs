@@ -87,14 +87,16 @@ public sealed class ApplicationStatusTests
         node.WriteFile("in/data/file", "new");
         await node.RestoreAsync(node.PathOf("in"));
 
-        string? since;
-        do
-        {
-            using var state = JsonDocument.Parse((await node.SendAsync("/api/v1/archive?brief"))[4..]);
-            since = state.RootElement.GetProperty("restorable") is { ValueKind: JsonValueKind.Object } range
-                ? range.GetProperty("since").GetString()
-                : null;
-        } while (since is null);
+        string since = await Poll.UntilAsync(
+            async () =>
+            {
+                using var state = JsonDocument.Parse((await node.SendAsync("/api/v1/archive?brief"))[4..]);
+                return state.RootElement.GetProperty("restorable") is { ValueKind: JsonValueKind.Object } range
+                    ? range.GetProperty("since").GetString() ?? ""
+                    : "";
+            },
+            static time => time.Length > 0
+        );
 
         await node.RunAsync("restore", archive, "--at", since, "--to", node.PathOf("out"));
         Assert.Equal("new", await File.ReadAllTextAsync(node.PathOf("out/data/file"), Token));

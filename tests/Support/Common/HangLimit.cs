@@ -18,6 +18,9 @@ internal static class HangLimit
             )
         );
 
+    /// <summary>The limit as a value for <c>graft --timeout</c>.</summary>
+    internal static string Argument => string.Create(CultureInfo.InvariantCulture, $"{Duration.TotalSeconds:0}s");
+
     /// <summary>Creates a source that is canceled at the limit, or when the test run is canceled.</summary>
     /// <param name="workload">How long the test runs by design, such as the duration of a soak. It is added.</param>
     internal static CancellationTokenSource Start(TimeSpan workload = default)

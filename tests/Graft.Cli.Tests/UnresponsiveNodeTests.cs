@@ -1,0 +1,48 @@
+using System.Text.Json.Nodes;
+using Graft.Network;
+using Graft.Tests;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests, in virtual time, the commands whose result depends on how soon a node responds.</summary>
+public sealed class UnresponsiveNodeTests
+{
+    [Fact]
+    public void A_command_that_starts_before_the_election_names_the_successor_of_a_frozen_leader() =>
+        MemoryCluster.Play(static async cluster =>
+        {
+            cluster.Configure = static (_, options) => options.ElectionTimeout = TimeSpan.FromSeconds(2);
+            await cluster.StartThreeAsync();
+            await cluster.UntilAsync(cluster.Leader.Group(), static view => view.Membership.IncomingVoters.Length == 3);
+
+            Array.ForEach(["b", "c", SimulatedCommands.Host], other => cluster.Network.Cut("a", other));
+            TestTerminal shown = await cluster.NewTerminal().ExpectAsync(0, "leader", "--json", "-c", "b:4001");
+
+            Assert.Matches("^[bc]:4001$", (string?)JsonNode.Parse(shown.Out)!["address"]);
+        });
+
+    [Theory]
+    [InlineData(true, "ann: No such database")]
+    [InlineData(false, "a:4001: No such database")]
+    public void A_rejected_query_names_the_node_if_discovery_has_succeeded(bool isDescribed, string expected) =>
+        MemoryCluster.Play(async cluster =>
+        {
+            var guard = new ScriptedGuard();
+            cluster.ChangeSeams = (_, seams) => seams with { Guard = guard };
+            cluster.Configure = static (_, options) => options.Name = "ann";
+            GraftNode node = await cluster.StartAsync("a");
+            await cluster.UntilAsync(node.Group(), static view => view.Members[0].Name == "ann");
+            guard.Reject = method =>
+                method switch
+                {
+                    CallMethod.Read => new RejectedException(RejectReason.Malformed, "No such database."),
+                    CallMethod.Describe when !isDescribed => new RejectedException(RejectReason.TimedOut, "Late."),
+                    _ => null,
+                };
+            TestTerminal query = cluster.NewTerminal();
+
+            await query.RunAsync("query", "SELECT 1", "-c", "a:4001");
+
+            Assert.Contains(expected, query.Talk, StringComparison.Ordinal);
+        });
+}
