@@ -29,7 +29,11 @@ internal static class SupervisorCommand
                 + "Upgrade the kernel, or use graft start."
         : null;
 
-    internal static int Run(string[] arguments, ShutdownTimeouts? timeouts = null)
+    internal static int Run(
+        string[] arguments,
+        ShutdownTimeouts? timeouts = null,
+        ManualResetEventSlim? timersStarted = null
+    )
     {
         if (UnsupportedReason is { } reason)
         {
@@ -40,7 +44,8 @@ internal static class SupervisorCommand
         AppDomain.CurrentDomain.UnhandledException += (_, _) => ProcessTree.End();
         try
         {
-            return Supervise(SupervisorOptions.Parse(arguments), timeouts ?? new ShutdownTimeouts());
+            SupervisorOptions options = SupervisorOptions.Parse(arguments) with { TimersStarted = timersStarted };
+            return Supervise(options, timeouts ?? new ShutdownTimeouts());
         }
         catch (FormatException failure)
         {

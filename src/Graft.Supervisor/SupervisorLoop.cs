@@ -52,7 +52,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                 options.Protocol,
                 options.Rules,
                 options.IsWhole,
-                options.KeepsWal
+                options.KeepsWal,
+                options.TimersStarted
             ),
             held,
             node,
@@ -360,6 +361,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     // to exit.
     private void EndWithLease()
     {
+        _options.TimersStarted?.Wait();
         _isOver = true;
         Wake();
         ProcessTree.End();

@@ -52,6 +52,12 @@ internal sealed record SupervisorOptions(
     /// <summary>Whether the run has no application, and only serves <c>graft exec</c>.</summary>
     internal bool IsIdle { get; private init; }
 
+    /// <summary>
+    /// Lets a test postpone the periodic polls, idle checkpoints, background audits and the expiry of the lease until
+    /// the event is set. Null in production.
+    /// </summary>
+    internal ManualResetEventSlim? TimersStarted { get; init; }
+
     /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
     internal bool KeepsWal { get; private init; }
 

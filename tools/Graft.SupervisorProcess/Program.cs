@@ -7,9 +7,26 @@ if (args is not ["exec", var node, "--", ..])
     // The tests expect an orderly shutdown, even if a process stalls for longer than the default timeouts.
     const int Milliseconds = 120_000;
     const string SignalAfterRun = "--signal-after-run";
+
+    // If this file exists, the timers start only when the test deletes it.
+    const string TimersPaused = "timers-paused";
+    var timersStarted = new ManualResetEventSlim(!File.Exists(TimersPaused));
+    if (!timersStarted.IsSet)
+    {
+        new Thread(() =>
+        {
+            SpinWait.SpinUntil(static () => !File.Exists(TimersPaused));
+            timersStarted.Set();
+        })
+        {
+            IsBackground = true,
+        }.Start();
+    }
+
     int exitCode = SupervisorCommand.Run(
         Array.FindAll(args, static argument => argument != SignalAfterRun),
-        new ShutdownTimeouts(Milliseconds, Milliseconds, Milliseconds)
+        new ShutdownTimeouts(Milliseconds, Milliseconds, Milliseconds),
+        timersStarted
     );
     if (args.Contains(SignalAfterRun, StringComparer.Ordinal))
     {

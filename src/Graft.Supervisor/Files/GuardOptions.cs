@@ -7,11 +7,13 @@ namespace Graft.Supervisor;
 /// <param name="Rules">The version of the page group's rules.</param>
 /// <param name="IsWhole">In protocol 1, whether the cluster lacks the named databases.</param>
 /// <param name="KeepsWal">Whether each database in WAL mode gets an <see cref="IdleConnection"/>.</param>
+/// <param name="TimersStarted">If set by a test, periodic work waits for this event.</param>
 internal sealed record GuardOptions(
     IReadOnlyList<string> Databases,
     IReadOnlyList<string> Replicated,
     int Protocol,
     int Rules,
     bool IsWhole,
-    bool KeepsWal = false
+    bool KeepsWal = false,
+    ManualResetEventSlim? TimersStarted = null
 );

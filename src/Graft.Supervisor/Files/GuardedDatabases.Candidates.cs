@@ -45,7 +45,7 @@ internal sealed partial class GuardedDatabases
             if (database?.Guard is { IsUnsent: true, IsUnsendable: true })
             {
                 // The obstacle may have been removed since the last poll.
-                database.Guard.Poll(Now);
+                database.Guard.Poll(TimerNow);
             }
 
             if (database?.Guard is { IsUnsent: true, IsUnsendable: false } guard)

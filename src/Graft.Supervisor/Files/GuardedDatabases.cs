@@ -35,6 +35,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private readonly Func<FileIdentity, int> _countOpen;
     private readonly bool _isOldNode;
     private readonly bool _keepsWal;
+    private readonly ManualResetEventSlim? _timersStarted;
 
     // By position. The named databases come first, and keep their positions while they are ordinary files.
     private readonly List<DatabasePath?> _databases = [];
@@ -64,6 +65,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         (_calls, _node, _roots, _countOpen) = (calls, node, roots, countOpen);
         (_isOldNode, _rules, _keepsWal) = (options.Protocol == 1, options.Rules, options.KeepsWal);
+        _timersStarted = options.TimersStarted;
         var replicated = options
             .Replicated.Select(static path => PhysicalPath.Resolve(path))
             .ToHashSet(StringComparer.Ordinal);
@@ -95,7 +97,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     public int PollMilliseconds =>
         _databases.Exists(static database => database?.Guard is { IsUnsettled: true } or { IsCopying: true })
             ? SoonMilliseconds
-            : (int)Math.Clamp(_audit.Next - Now, SoonMilliseconds, IdleMilliseconds);
+            : (int)Math.Clamp(_audit.Next - TimerNow, SoonMilliseconds, IdleMilliseconds);
 
     /// <summary>The number of commits replicated to the majority.</summary>
     internal long Commits => _past.Commits + _databases.Sum(static database => database?.Guard?.Commits ?? 0);
@@ -107,6 +109,9 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     internal long Refused => _past.Refused + _databases.Sum(static database => database?.Guard?.Refused ?? 0);
 
     private static long Now => Environment.TickCount64;
+
+    // Nothing periodic becomes due while this clock stands still.
+    private long TimerNow => _timersStarted is { IsSet: false } ? 0 : Now;
 
     /// <summary>Checkpoints and closes the databases. Call this after all processes of the run have exited.</summary>
     public void Dispose()
@@ -231,7 +236,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
     public void Poll()
     {
-        long now = Now;
+        long now = TimerNow;
         for (int position = 0; position < _databases.Count; position++)
         {
             if (

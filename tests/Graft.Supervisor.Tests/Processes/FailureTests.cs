@@ -1,5 +1,3 @@
-using Graft.Testing;
-
 namespace Graft.Supervisor.Tests;
 
 /// <summary>
@@ -89,17 +87,8 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void At_the_end_of_the_lease_every_process_of_the_program_ends()
     {
-        // A lease can't be shortened, and on a busy machine it can expire before the program has forked. In that case
-        // the test repeats with a longer one.
-        for (_folder.Lease = TimeSpan.FromSeconds(2); RunUntilLeaseExpires() != 4; _folder.Lease *= 2)
-        {
-            Assert.True(_folder.Lease < HangLimit.Duration, "The program never started its four processes.");
-        }
-    }
-
-    // Returns how many processes the program had started. All of them must have been killed.
-    private int RunUntilLeaseExpires()
-    {
+        _folder.Lease = TimeSpan.FromSeconds(1);
+        _folder.PauseTimers();
         using NodeDouble node = _folder.Start(
             "python3",
             "-c",
@@ -116,13 +105,14 @@ public sealed class FailureTests : IDisposable
             signal.pause()
             """
         );
+        node.WaitFor(() => node.Output.Count(static each => each == '\n') == 4);
 
+        _folder.StartTimers();
         int exitCode = node.WaitForExit();
 
         int[] processes = [.. node.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)];
-        Assert.Equal(128 + (node.HasStarted ? Linux.Kill : Linux.Terminate), exitCode);
+        Assert.Equal(128 + Linux.Kill, exitCode);
         Assert.DoesNotContain(processes, process => Directory.Exists($"/proc/{process}"));
-        return processes.Length;
     }
 
     [Fact]
@@ -211,6 +201,7 @@ public sealed class FailureTests : IDisposable
     [Fact]
     public void The_node_is_notified_of_the_exit_even_if_it_reads_late()
     {
+        _folder.PauseTimers();
         using NodeDouble node = _folder.Start(
             "python3",
             "-c",

@@ -119,6 +119,7 @@ public sealed class HintTests : IDisposable
     [Trait("Tier", "All")]
     public void No_hint_is_lost_while_the_node_is_not_reading()
     {
+        _folder.PauseTimers();
         const int Count = 2500;
         using NodeDouble node = _folder.Start(
             "python3",

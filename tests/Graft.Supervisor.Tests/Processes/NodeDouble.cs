@@ -26,7 +26,7 @@ internal sealed class NodeDouble : IDisposable
     private readonly bool _isOldNode;
     private bool _isHolding;
     private bool _isDelayingParts;
-    private volatile bool _isReading = true;
+    private readonly ManualResetEventSlim _isReading = new(true);
 
     /// <param name="folder">The application's working directory, which contains the databases.</param>
     /// <param name="databases">
@@ -137,9 +137,6 @@ internal sealed class NodeDouble : IDisposable
 
     internal IReadOnlyList<(Finding What, string Text)> Found { get; private set; } = [];
 
-    /// <summary>Whether the supervisor has reported that it is starting the application.</summary>
-    internal bool HasStarted { get; private set; }
-
     /// <summary>Whether the supervisor has reported that all processes of the run have exited.</summary>
     internal bool HasEnded { get; private set; }
 
@@ -196,9 +193,11 @@ internal sealed class NodeDouble : IDisposable
             _process.WaitForExit(HangLimit.Duration);
         }
 
-        _isReading = true;
+        _isReading.Set();
         _process.Dispose();
         _node.Dispose();
+        _reader.Join();
+        _isReading.Dispose();
         _listener.Dispose();
         UnreadHints?.Dispose();
     }
@@ -226,19 +225,6 @@ internal sealed class NodeDouble : IDisposable
     {
         _process.StandardInput.WriteLine(line);
         _process.StandardInput.Flush();
-    }
-
-    /// <summary>Sends a line of input to an application that may already have been killed.</summary>
-    internal void TypeIfRunning(string line)
-    {
-        try
-        {
-            Type(line);
-        }
-        catch (IOException)
-        {
-            // The pipe has no reader left.
-        }
     }
 
     internal void EndInput() => _process.StandardInput.Close();
@@ -271,10 +257,19 @@ internal sealed class NodeDouble : IDisposable
     }
 
     /// <summary>
-    /// Pauses or resumes reading. The pause begins at the next message that isn't an audit, because an unanswered
-    /// background audit would block the application's writes before they produce any message.
+    /// Pauses or resumes reading. Pause the timers too, because an unanswered background audit blocks all writes.
     /// </summary>
-    internal void Read(bool isReading) => _isReading = isReading;
+    internal void Read(bool isReading)
+    {
+        if (isReading)
+        {
+            _isReading.Set();
+        }
+        else
+        {
+            _isReading.Reset();
+        }
+    }
 
     /// <param name="seconds">The application's expected run time, added to the hang limit.</param>
     internal int WaitForExit(int seconds = 0)
@@ -287,10 +282,7 @@ internal sealed class NodeDouble : IDisposable
     }
 
     internal void WaitFor(Func<bool> condition) =>
-        Assert.True(
-            SpinWait.SpinUntil(condition, HangLimit.Duration),
-            $"It didn't happen. {Output} {Errors} {string.Join("; ", Found)}"
-        );
+        Poll.Until(condition, () => $"{Output} {Errors} {string.Join("; ", Found)}");
 
     internal void WaitForLog(string line) =>
         WaitFor(() =>
@@ -332,7 +324,7 @@ internal sealed class NodeDouble : IDisposable
         while (TryReceive(header))
         {
             MessageHeader message = MessageHeader.Read(header);
-            SpinWait.SpinUntil(() => _isReading || message.Kind == (byte)SupervisorMessage.Audit);
+            _isReading.Wait(CancellationToken.None);
             byte[] body = new byte[message.Length];
             if (!TryReceive(body))
             {
@@ -371,9 +363,6 @@ internal sealed class NodeDouble : IDisposable
                 break;
             case SupervisorMessage.Log:
                 Log.Add(Encoding.UTF8.GetString(body));
-                break;
-            case SupervisorMessage.Started:
-                HasStarted = true;
                 break;
             case SupervisorMessage.Ended:
                 HasEnded = true;

@@ -474,7 +474,12 @@ public sealed class OwnershipTests : IDisposable
         int commits = node.Commits;
 
         _folder.Type("sh", "-c", command);
-        node.TypeIfRunning("insert into t values('mixed')");
+        string output = node.Output;
+        node.Type("insert into t values('mixed')");
+
+        // If the commit only fails, the next poll ends the run.
+        node.WaitFor(() => node.Failure is not null || node.Output != output);
+        _folder.StartTimers();
 
         Assert.Equal((128 + Linux.Kill, commits), (node.WaitForExit(), node.Commits));
         Assert.Contains("app.db", node.Failure, StringComparison.Ordinal);
@@ -516,6 +521,7 @@ public sealed class OwnershipTests : IDisposable
             os.utime("app.db", ns=(before.st_atime_ns, before.st_mtime_ns))
             """
         );
+        _folder.StartTimers();
 
         Assert.Equal(128 + Linux.Kill, node.WaitForExit());
         Assert.Contains("no longer matches", node.Failure, StringComparison.Ordinal);
@@ -542,11 +548,10 @@ public sealed class OwnershipTests : IDisposable
     {
         _folder.Type("python3", "sql.py", "old.db", $"pragma journal_mode={mode}; create table t as select 1 a");
         File.Copy(Path.Join(_folder.Folder, "old.db"), _folder.Database);
+        _folder.PauseTimers();
         NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
         node.Ask("update t set a = 2");
-
-        // A checkpoint reports "busy" while the supervisor is running its own.
-        node.WaitFor(() => node.Ask("pragma wal_checkpoint").StartsWith("[(0,", StringComparison.Ordinal));
+        Assert.StartsWith("[(0,", node.Ask("pragma wal_checkpoint"), StringComparison.Ordinal);
         return node;
     }
 

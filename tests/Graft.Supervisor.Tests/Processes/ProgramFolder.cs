@@ -61,6 +61,14 @@ internal sealed class ProgramFolder : IDisposable
 
     public void Dispose() => Directory.Delete(Folder, recursive: true);
 
+    /// <summary>
+    /// Keeps the next supervisor's periodic polls, idle checkpoints, background audits and lease expiry from occurring
+    /// before <see cref="StartTimers"/>.
+    /// </summary>
+    internal void PauseTimers() => File.WriteAllText(Path.Join(Folder, "timers-paused"), "");
+
+    internal void StartTimers() => File.Delete(Path.Join(Folder, "timers-paused"));
+
     internal NodeDouble Start(params string[] command) => StartWith(["app.db"], command);
 
     internal NodeDouble StartWith(string[] databases, params string[] command)

@@ -33,6 +33,7 @@ public sealed class RefusalTests : IDisposable
     [Fact]
     public void No_file_of_a_database_can_be_cut_below_its_commits_except_by_a_checkpoint()
     {
+        _folder.PauseTimers();
         using NodeDouble node = _folder.Start(
             "python3",
             "-c",
@@ -41,9 +42,6 @@ public sealed class RefusalTests : IDisposable
             c = sqlite3.connect("app.db", isolation_level=None)
             c.execute("pragma wal_autocheckpoint=0")
             c.execute("create table t(a)")
-            # An open snapshot keeps the supervisor's idle checkpoint from completing the main file.
-            reader = sqlite3.connect("app.db", isolation_level=None)
-            reader.executescript("begin; select * from t")
             c.execute("insert into t values(randomblob(100000))")
             for name in "app.db", "app.db-wal", "app.db-shm":
                 print(subprocess.run(["truncate", "-s", "0", name], stderr=subprocess.DEVNULL).returncode)
@@ -56,10 +54,7 @@ public sealed class RefusalTests : IDisposable
             for who in "other", "checkpoint":
                 print(subprocess.run([sys.executable, "-c", cut, who], stderr=subprocess.DEVNULL).returncode)
             print(c.execute("select length(a) from t").fetchall())
-            reader.close()
-            # The result is "busy" while the supervisor holds the checkpoint lock.
-            while (result := c.execute("pragma wal_checkpoint(truncate)").fetchall())[0][0]: pass
-            print(result)
+            print(c.execute("pragma wal_checkpoint(truncate)").fetchall())
             """
         );
 
