@@ -14,22 +14,24 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
 
     // All clients update the same row, so some transactions need a retry.
     [Fact]
-    public Task Transactions_are_compared_with_those_on_a_local_file() =>
-        MeasureAsync(
+    public async Task Transactions_are_compared_with_those_on_a_local_file()
+    {
+        double[] figures = await MeasureAsync(
             ["--rows", "1", "--clients", "4"],
-            static figures => figures[1] < 1,
             "perSecond",
             "firstTries",
             "conflictsPerSecond",
             "perSecond"
         );
 
+        Assert.True(figures[1] < 1, "No transaction was retried.");
+    }
+
     [Fact]
     public async Task Plain_writes_are_measured_concurrently_with_inserting_transactions()
     {
         double[] figures = await MeasureAsync(
             ["--insert", "--writers", "1", "--clients", "4", "--pause", "0"],
-            static _ => true,
             "perSecond",
             "firstTries",
             "alone",
@@ -50,50 +52,18 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
         Directory.Delete(_root, recursive: true);
     }
 
-    // Returns the named figures once all are positive and meet the condition. On a busy machine a short run can end
-    // without a commit or a retry, so the duration doubles until then, or until the hang limit fails the test.
-    private async Task<double[]> MeasureAsync(
-        string[] options,
-        Func<double[], bool> condition,
-        params string[] properties
-    )
+    // Returns the named figures, all of which must be positive.
+    private async Task<double[]> MeasureAsync(string[] options, params string[] properties)
     {
-        for (double seconds = 0.5; ; seconds *= 2)
-        {
-            string duration = seconds.ToString(CultureInfo.InvariantCulture);
-            _benchmark = ExampleProcess.Start(
-                "Graft.Bench",
-                ["transactions", "--dir", _root, "--seconds", duration, "--rounds", "1", "--json", .. options]
-            );
-            if (
-                await TryReadFiguresAsync(properties) is { } figures
-                && Array.TrueForAll(figures, static figure => figure > 0)
-                && condition(figures)
-            )
-            {
-                return figures;
-            }
-
-            await _benchmark.DisposeAsync();
-            _benchmark = null;
-        }
-    }
-
-    // Returns null if the run ended without a commit, which the benchmark reports as an error.
-    private async Task<double[]?> TryReadFiguresAsync(string[] properties)
-    {
+        _benchmark = ExampleProcess.Start(
+            "Graft.Bench",
+            ["transactions", "--dir", _root, "--commits", "20", "--rounds", "1", "--json", .. options]
+        );
         double[] figures = new double[properties.Length];
-        try
+        for (int i = 0; i < figures.Length; i++)
         {
-            for (int i = 0; i < figures.Length; i++)
-            {
-                figures[i] = await NumberAsync(properties[i]);
-            }
-        }
-        catch (InvalidOperationException ended)
-            when (ended.Message.Contains("No transaction committed", StringComparison.Ordinal))
-        {
-            return null;
+            figures[i] = await NumberAsync(properties[i]);
+            Assert.True(figures[i] > 0, $"{properties[i]} is not positive.");
         }
 
         await AssertEndedAsync();

@@ -26,14 +26,14 @@ internal sealed class LocalFile
         }
     }
 
-    /// <summary>Runs the clients for the given time.</summary>
+    /// <summary>Runs the clients for one round.</summary>
     internal async Task<TransactionFigures> RunAsync(
         IReadOnlyList<TransactionScript> clients,
-        double seconds,
+        TransactionsArguments arguments,
         CancellationToken cancellation
     )
     {
-        var window = new LoadWindow();
+        var window = new LoadWindow(arguments.Commits);
         TransactionTally[] tallies = [.. clients.Select(static _ => new TransactionTally())];
         Task load = Task.WhenAll(
             clients.Select(
@@ -46,7 +46,7 @@ internal sealed class LocalFile
                     )
             )
         );
-        double measured = await window.RunAsync(load, seconds, cancellation);
+        double measured = await window.RunAsync(load, arguments.Seconds, cancellation);
         var all = new TransactionTally();
         Array.ForEach(tallies, all.Add);
         return all.Figures(measured);
@@ -58,7 +58,7 @@ internal sealed class LocalFile
         var prepared = new Dictionary<string, SqliteStatement>(StringComparer.Ordinal);
         try
         {
-            while (!window.IsOver)
+            while (!window.IsOver(tally.Committed))
             {
                 script.Renew();
                 long began = Stopwatch.GetTimestamp();

@@ -20,7 +20,7 @@ internal sealed class PlainWriter(Uri server, LoadWindow window) : LoopClient(se
         }
 
         Count += window.IsMeasured ? 1 : 0;
-        if (window.IsOver)
+        if (window.IsOver(Count))
         {
             return false;
         }

@@ -33,6 +33,7 @@ internal sealed class TransactionClient(
     private TransactionTally.Request _pendingRequest;
     private ScriptStatement _statement;
     private int _step;
+    private int _commits;
     private bool _isFirstTry;
     private long _began;
 
@@ -64,7 +65,7 @@ internal sealed class TransactionClient(
                 }
 
                 _isFirstTry = false;
-                return !window.IsOver && Begin();
+                return !window.IsOver(_commits) && Begin();
             default:
                 throw Refused();
         }
@@ -84,7 +85,7 @@ internal sealed class TransactionClient(
             tally.NoteCommitted(Stopwatch.GetTimestamp() - _began, _isFirstTry);
         }
 
-        return !window.IsOver && Next();
+        return !window.IsOver(++_commits) && Next();
     }
 
     private bool Begin()

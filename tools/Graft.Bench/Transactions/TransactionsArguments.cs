@@ -26,6 +26,7 @@ internal sealed record TransactionsArguments
                           an application's think time, 0 to 10000                   (0; with --insert 100)
           --rival graft=PATH  without --insert: compare with another build of Graft; PATH is its Graft.Cli.dll
           --seconds S     measurement time per round, 0.1 to 600                    (3)
+          --commits N     for a smoke test: end a round after N commits per client, instead of after --seconds
           --rounds N      number of rounds, 1 to 99                                 (3)
           --dir PATH      where to create the temporary data directory              (system temp directory)
           --json          print JSON instead of text
@@ -55,6 +56,8 @@ internal sealed record TransactionsArguments
     internal TimeSpan Pause => ChosenPause ?? TimeSpan.FromMilliseconds(IsInsert ? 100 : 0);
 
     internal double Seconds { get; init; } = 3;
+
+    internal int? Commits { get; private init; }
 
     internal int Rounds { get; init; } = 3;
 
@@ -131,6 +134,10 @@ internal sealed record TransactionsArguments
                 ) && seconds is >= 0.1 and <= 600 => this with
             {
                 Seconds = seconds,
+            },
+            "--commits" when HttpArguments.TryNumber(value, 1_000_000, out int commits) => this with
+            {
+                Commits = commits,
             },
             "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
             "--rival" when OwnHttpCluster.FindOtherBuild(value) is { } build => this with { OtherBuild = build },

@@ -91,14 +91,14 @@ internal static class TransactionsCommand
                     others.Add(clients, (await RunAsync(other, arguments, clients, 0, stop)).Transactions!);
                 }
 
-                local.Add(clients, await file.RunAsync(Scripts(arguments, clients), arguments.Seconds, stop));
+                local.Add(clients, await file.RunAsync(Scripts(arguments, clients), arguments, stop));
             }
         }
 
         return new TransactionsReport(
             string.Create(CultureInfo.InvariantCulture, $"read-modify-write transactions on {arguments.Rows:N0} rows"),
             arguments.Rounds,
-            arguments.Seconds,
+            arguments.Commits is null ? arguments.Seconds : null,
             [
                 .. own.Clients.Select(clients => new TransactionsReport.Row(
                     clients,
@@ -153,7 +153,7 @@ internal static class TransactionsCommand
         return new TransactionsReport(
             "transactions that insert a parent and three children with generated ids",
             arguments.Rounds,
-            arguments.Seconds,
+            arguments.Commits is null ? arguments.Seconds : null,
             [
                 .. own.Clients.Select(clients => new TransactionsReport.Row(
                     clients,
@@ -181,7 +181,7 @@ internal static class TransactionsCommand
             ? arguments.WarmSeconds ?? Math.Min(WarmingMax, arguments.Seconds * 5)
             : arguments.Seconds;
         TimeSpan pause = isWarming ? default : arguments.Pause;
-        var window = new LoadWindow();
+        var window = new LoadWindow(arguments.Commits);
         var tally = new TransactionTally();
         PlainWriter[] plain = [.. Enumerable.Range(0, writers).Select(_ => new PlainWriter(cluster.Leader, window))];
         LoopClient[] all =

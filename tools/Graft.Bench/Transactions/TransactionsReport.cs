@@ -6,12 +6,12 @@ namespace Graft.Bench.Transactions;
 /// <summary>The results of <c>./bench transactions</c>.</summary>
 /// <param name="What">A description of the workload.</param>
 /// <param name="Rounds">The number of alternating rounds per variant. The median round is reported.</param>
-/// <param name="Seconds">The measurement time per round.</param>
+/// <param name="Seconds">The measurement time per round, or null if a number of commits ends a round.</param>
 /// <param name="Rows">One row per client count.</param>
 internal sealed record TransactionsReport(
     string What,
     int Rounds,
-    double Seconds,
+    double? Seconds,
     IReadOnlyList<TransactionsReport.Row> Rows
 )
 {
@@ -20,7 +20,7 @@ internal sealed record TransactionsReport(
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"{What}; median of {Rounds} interleaved rounds of {Seconds:0.0} s"
+            $"{What}; median of {Rounds} interleaved rounds{Seconds:' of '0.0' s'}"
         );
         text.AppendLine();
         text.Append("clients  variant      commits/s  first try  conflicts/s   p50 ms   p99 ms   max ms");
