@@ -36,6 +36,20 @@ internal sealed class VirtualTime : TimeProvider
         return timer;
     }
 
+    /// <summary>Whether a timer is pending that is due after exactly this delay.</summary>
+    internal bool HasTimer(TimeSpan delay)
+    {
+        (VirtualTimer Timer, (long At, ulong Number) Key)[] timers;
+        lock (_gate)
+        {
+            timers = [.. _timers.UnorderedItems];
+        }
+
+        return Array.Exists(timers, each =>
+            each.Key.At == (Elapsed + delay).Ticks && each.Timer.IsSetAs(each.Key.Number)
+        );
+    }
+
     /// <summary>Advances to the next pending timer.</summary>
     /// <returns>The callbacks that are due at that time; empty if no timer is pending.</returns>
     internal List<Action> MoveToNext()

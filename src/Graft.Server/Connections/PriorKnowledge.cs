@@ -11,7 +11,7 @@ namespace Graft.Server;
 /// prior knowledge only on an HTTP/2-only endpoint. So this class provides such an endpoint without a port, and
 /// forwards the connections that start with the HTTP/2 preface to that endpoint.
 /// </summary>
-internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class PriorKnowledge(SharedPort port) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private readonly Channel<ConnectionContext> _arrived = Channel.CreateUnbounded<ConnectionContext>();
 
@@ -35,7 +35,7 @@ internal sealed class PriorKnowledge : IConnectionListenerFactory, IConnectionLi
     {
         if (
             connection.Features.Get<ITlsConnectionFeature>() is not null
-            || await SharedPort.PeekAsync(connection, Preface.Length, IsHttp2) is not true
+            || await port.PeekAsync(connection, Preface.Length, IsHttp2) is not true
         )
         {
             await http(connection);

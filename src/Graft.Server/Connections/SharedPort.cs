@@ -18,10 +18,12 @@ internal sealed class SharedPort : INetwork
     private const byte TlsHandshake = 22;
 
     private readonly SocketNetwork _sockets;
+    private readonly TimeProvider _time;
     private SharedListener? _listener;
 
     /// <param name="sockets">Opens outgoing connections and holds the certificates.</param>
-    internal SharedPort(SocketNetwork sockets) => _sockets = sockets;
+    /// <param name="time">The clock for the timeouts of a connection's first bytes.</param>
+    internal SharedPort(SocketNetwork sockets, TimeProvider time) => (_sockets, _time) = (sockets, time);
 
     public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) =>
         _sockets.ConnectAsync(address, cancellation);
@@ -89,7 +91,7 @@ internal sealed class SharedPort : INetwork
     /// <summary>
     /// Returns whether a connection starts with a TLS handshake, without consuming any bytes. Null if no data arrived.
     /// </summary>
-    internal static Task<bool?> BeginsTlsAsync(ConnectionContext context) =>
+    internal Task<bool?> BeginsTlsAsync(ConnectionContext context) =>
         PeekAsync(context, 1, static bytes => bytes.FirstSpan[0] == TlsHandshake);
 
     /// <summary>
@@ -100,7 +102,7 @@ internal sealed class SharedPort : INetwork
     /// connecting and sending, and Chromium doesn't retry a request whose new connection was closed
     /// (<c>HttpNetworkTransaction::ShouldResendRequest</c>).
     /// </remarks>
-    internal static async Task<bool?> PeekAsync(
+    internal async Task<bool?> PeekAsync(
         ConnectionContext context,
         int count,
         Func<ReadOnlySequence<byte>, bool> predicate
@@ -110,14 +112,14 @@ internal sealed class SharedPort : INetwork
             .Features.Get<IConnectionLifetimeNotificationFeature>()
             ?.ConnectionClosedRequested
             ?? default;
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        silence.CancelAfter(RequestLimits.IdleMax);
+        using var silence = new CancellationTokenSource(RequestLimits.IdleMax, _time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, silence.Token);
         bool isIdle = true;
         try
         {
             while (true)
             {
-                System.IO.Pipelines.ReadResult read = await context.Transport.Input.ReadAsync(silence.Token);
+                System.IO.Pipelines.ReadResult read = await context.Transport.Input.ReadAsync(ended.Token);
                 ReadOnlySequence<byte> buffer = read.Buffer;
                 bool isEnough = buffer.Length >= count;
                 bool matches = isEnough && predicate(buffer);

@@ -40,7 +40,7 @@ public sealed partial class GraftServer
             sockets.WaitForDataBeforeAllocatingBuffer = false;
             sockets.MaxReadBufferSize = RequestLimits.ReadAheadBytes;
         });
-        var http2 = new PriorKnowledge();
+        var http2 = new PriorKnowledge(port);
 
         // With TLS, connections from native protocol clients and other nodes also count against the limit on extra
         // sockets (UnsettledMax).
@@ -92,7 +92,7 @@ public sealed partial class GraftServer
             listen.Use(secured =>
                 async context =>
                 {
-                    bool? beginsTls = await SharedPort.BeginsTlsAsync(context);
+                    bool? beginsTls = await port.BeginsTlsAsync(context);
                     if (beginsTls is false && tls.AllowsPlain)
                     {
                         _plain.Record(context.RemoteEndPoint);

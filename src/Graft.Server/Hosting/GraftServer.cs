@@ -213,7 +213,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             _ = sockets.ReadServerAuthentication();
         }
 
-        var port = new SharedPort(sockets);
+        var port = new SharedPort(sockets, seams.ConnectionTime);
         var server = new GraftServer(options, port, await ResolveAsync(options.Listen, cancellation));
         try
         {

@@ -52,6 +52,9 @@ internal sealed record ServerDependencies
     /// <summary>Extensions added to the server.</summary>
     internal ServerParts Parts { get; init; } = new();
 
+    /// <summary>The clock for the timeouts of a connection's first bytes.</summary>
+    internal TimeProvider ConnectionTime { get; init; } = TimeProvider.System;
+
     /// <summary>The clock for shutdown timeouts.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

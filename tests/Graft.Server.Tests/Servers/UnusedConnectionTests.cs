@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Graft.Testing;
+using Graft.Tests.Support;
 
 namespace Graft.Server.Tests;
 
@@ -7,20 +8,21 @@ namespace Graft.Server.Tests;
 [Trait("Tier", "All")]
 public sealed class UnusedConnectionTests
 {
-    // The listener accepts a silent connection after about a second.
-    private static readonly TimeSpan AcceptDelay = TimeSpan.FromSeconds(3);
+    private readonly VirtualTime _time = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task The_request_timeout_starts_with_the_first_byte()
     {
-        await using TestServer server = await TestServer.StartAsync();
+        await using TestServer server = await StartAsync();
         using TcpClient silent = await ConnectAsync(server);
-        await Task.Delay(AcceptDelay, Token);
+        await Poll.UntilAsync(() => _time.HasTimer(RequestLimits.IdleMax));
         using TcpClient slow = await ConnectAsync(server);
 
         await slow.GetStream().WriteAsync("G"u8.ToArray(), Token);
+        await Poll.UntilAsync(() => _time.HasTimer(UnauthenticatedLimits.TimeMax));
+        _time.MoveToNext().ForEach(static expire => expire());
         string? slowResponse = await ReadLineAsync(slow);
         await silent.GetStream().WriteAsync("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray(), Token);
 
@@ -31,15 +33,18 @@ public sealed class UnusedConnectionTests
     [Fact]
     public async Task A_stopping_server_does_not_wait_for_the_idle_timeout()
     {
-        TestServer server = await TestServer.StartAsync(static options => options.DrainTimeout = TimeSpan.FromHours(1));
-        long began = TimeProvider.System.GetTimestamp();
+        TestServer server = await StartAsync(static options => options.DrainTimeout = TimeSpan.FromHours(1));
         using TcpClient silent = await ConnectAsync(server);
-        await Task.Delay(AcceptDelay, Token);
+        await Poll.UntilAsync(() => _time.HasTimer(RequestLimits.IdleMax));
 
-        await server.DisposeAsync();
+        // The clock stands still, so the idle timeout never expires.
+        await server.DisposeAsync().AsTask().WaitAsync(HangLimit.Duration, Token);
 
-        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, RequestLimits.IdleMax);
+        Assert.Null(await ReadLineAsync(silent));
     }
+
+    private Task<TestServer> StartAsync(Action<ServerOptions>? configure = null) =>
+        TestServer.StartAsync(configure, change: dependencies => dependencies with { ConnectionTime = _time });
 
     private static async Task<TcpClient> ConnectAsync(TestServer server)
     {
