@@ -6,6 +6,7 @@ using Graft.Archive;
 using Graft.Consensus;
 using Graft.Sqlite;
 using Graft.Storage;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -51,23 +52,16 @@ public sealed class ArchiveTests
         CancellationToken cancellation
     )
     {
-        while (true)
+        await Poll.UntilAsync(async () =>
         {
             JsonElement said = await client.AskAsync("/api/v1/archive");
             Assert.Equal(folder, said.GetProperty("place").GetString());
             ulong commit = (await client.AskAsync("/api/v1/log?count=1")).GetProperty("commit").GetUInt64();
-            if (
-                said.TryGetProperty("groups", out JsonElement groups)
+            return said.TryGetProperty("groups", out JsonElement groups)
                 && groups.GetArrayLength() > 0
                 && groups[0].GetProperty("missing").GetArrayLength() == 0
-                && groups[0].GetProperty("restorable")[0].GetProperty("last").GetUInt64() >= commit
-            )
-            {
-                break;
-            }
-
-            await Task.Delay(500, cancellation);
-        }
+                && groups[0].GetProperty("restorable")[0].GetProperty("last").GetUInt64() >= commit;
+        });
 
         using IArchiveStore store = Open(folder);
         ClusterId cluster = Assert.Single(await InventoryReader.ListClustersAsync(store, cancellation));
@@ -180,28 +174,25 @@ public sealed class ArchiveTests
 
         private async Task ExecuteAsync(string sql)
         {
-            for (int at = 0; ; at++)
+            int at = 0;
+            await Poll.UntilAsync(async () =>
             {
                 try
                 {
                     using HttpResponseMessage answer = await _http.PostAsJsonAsync(
-                        new Uri($"http://{nodes.Addresses[at % nodes.Addresses.Count]}/db/execute"),
+                        new Uri($"http://{nodes.Addresses[at++ % nodes.Addresses.Count]}/db/execute"),
                         new[] { sql },
                         nodes.Bound
                     );
                     string text = await answer.Content.ReadAsStringAsync(nodes.Bound);
-                    if (answer.IsSuccessStatusCode && !text.Contains("error", StringComparison.Ordinal))
-                    {
-                        return;
-                    }
+                    return answer.IsSuccessStatusCode && !text.Contains("error", StringComparison.Ordinal);
                 }
                 catch (HttpRequestException)
                 {
                     // That node was killed.
+                    return false;
                 }
-
-                await Task.Delay(20, nodes.Bound);
-            }
+            });
         }
     }
 }

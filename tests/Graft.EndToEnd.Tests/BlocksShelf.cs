@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -58,13 +59,10 @@ internal sealed class BlocksShelf(HttpClient customer, string[] urls)
 
         // A machine that was paused may still apply an earlier price update.
         string last = $"{_price + 1}";
-        while (
-            await TellAsync(urls[2], $"price?cents={last}", cancellation) is null
-            || !await HoldsAsync(last, cancellation)
-        )
-        {
-            await Task.Delay(100, cancellation);
-        }
+        await Poll.UntilAsync(async () =>
+            await TellAsync(urls[2], $"price?cents={last}", cancellation) is not null
+            && await HoldsAsync(last, cancellation)
+        );
     }
 
     private async Task<bool> HoldsAsync(string price, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -14,10 +15,9 @@ public sealed class ChangeClientTests
         await client.InstallAsync("ChangesJs", nodes.Bound);
         await nodes.StartAsync(3);
         string[] status = ["status", "-c", nodes.Addresses[0]];
-        while (!(await nodes.UntilAsync(0, status)).Out.Contains("3/3 voters", StringComparison.Ordinal))
-        {
-            await Task.Delay(GraftCommand.PollInterval, nodes.Bound);
-        }
+        await Poll.UntilAsync(async () =>
+            (await nodes.UntilAsync(0, status)).Out.Contains("3/3 voters", StringComparison.Ordinal)
+        );
 
         (int code, string output) = await client.RunAsync(
             "node",

@@ -64,10 +64,7 @@ public sealed class ClusterBenchmarkTests : IAsyncDisposable
     public async Task An_interrupted_benchmark_stops_its_processes_and_removes_their_data()
     {
         _benchmark = Start("--seconds", "600");
-        while (!Directory.EnumerateDirectories(_root, "node*", SearchOption.AllDirectories).Any())
-        {
-            await Task.Delay(20, Bound);
-        }
+        await Poll.UntilAsync(() => Directory.EnumerateDirectories(_root, "node*", SearchOption.AllDirectories).Any());
 
         await _benchmark.InterruptAsync(1, Bound);
 

@@ -18,9 +18,7 @@ public sealed class CommandTests : IAsyncDisposable
     public async Task A_write_that_needs_more_steps_than_usual_is_sent_again_with_more()
     {
         await _nodes.StartAsync(1);
-
-        // A hundred million steps can take longer than the usual 15 s on a busy machine.
-        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", "50s"];
+        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", HangLimit.Argument];
         const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 10000000";
 
         GraftCommand some = await _nodes.ExpectAsync(0, ["command", $"{Many[..^1]}) SELECT max(i) FROM n", .. peer]);
@@ -37,9 +35,7 @@ public sealed class CommandTests : IAsyncDisposable
     public async Task Rows_of_any_length_are_exported()
     {
         await _nodes.StartAsync(1);
-
-        // These 18 MB can take longer than the default timeout on a busy machine.
-        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", "50s"];
+        string[] peer = ["-c", _nodes.Addresses[0], "--timeout", HangLimit.Argument];
         const string Rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 120000) ";
 
         GraftCommand all = await _nodes.ExpectAsync(
@@ -178,10 +174,10 @@ public sealed class CommandTests : IAsyncDisposable
             )
         )
         {
-            while (!early.Said.Contains("waits for a cluster", StringComparison.Ordinal))
-            {
-                await Task.Delay(20, _nodes.Bound);
-            }
+            await Poll.UntilAsync(
+                () => early.Said.Contains("waits for a cluster", StringComparison.Ordinal),
+                () => early.Said
+            );
 
             await _nodes.StartAsync(_nodes.Addresses[0], "n1", ["--config", _nodes.PathOf("node.yml"), .. peer]);
             Assert.Contains(

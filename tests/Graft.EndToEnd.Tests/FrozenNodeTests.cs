@@ -17,22 +17,38 @@ public sealed class FrozenNodeTests
         await nodes.UntilAsync(0, "status", "--check", "-c", nodes.Addresses[0]);
         int frozen = await nodes.FindLeaderAsync();
         string seed = nodes.Addresses[(frozen + 1) % 3];
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.Timeout = HangLimit.Duration;
 
-        // The seed names the frozen node as the leader until the election.
+        // UnresponsiveNodeTests runs the command during the election, in virtual time.
         nodes[frozen].Send(ProcessSignal.Stop);
-        GraftCommand shown = await nodes.ExpectAsync(0, "leader", "--json", "-c", seed);
+        await Poll.UntilAsync(async () =>
+        {
+            using HttpResponseMessage known = await http.GetAsync(new Uri($"http://{seed}/leader"), nodes.Bound);
+            string body = await known.Content.ReadAsStringAsync(nodes.Bound);
+            return known.IsSuccessStatusCode && (string?)JsonNode.Parse(body)!["addr"] != nodes.Addresses[frozen];
+        });
+        GraftCommand shown = await nodes.ExpectAsync(
+            0,
+            "leader",
+            "--json",
+            "-c",
+            seed,
+            "--timeout",
+            HangLimit.Argument
+        );
         int leader = nodes.Addresses.IndexOf((string)JsonNode.Parse(shown.Out)!["address"]!);
         Assert.NotEqual(frozen, leader);
 
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var route = new Uri($"http://{nodes.Addresses[leader]}/api/v1/cluster");
-        JsonNode report;
-        do
-        {
-            await Task.Delay(GraftCommand.PollInterval, nodes.Bound);
-            report = JsonNode.Parse(await http.GetStringAsync(route, nodes.Bound))!;
-            Assert.NotEqual("HEALTHY", (string?)report["health"]);
-        } while (((string?)report["health"], (int)report["quorum"]!["reachable"]!) != ("DEGRADED", 2));
+        JsonNode report = await Poll.UntilAsync(
+            async () => JsonNode.Parse(await http.GetStringAsync(route, nodes.Bound))!,
+            static each =>
+            {
+                Assert.NotEqual("HEALTHY", (string?)each["health"]);
+                return (string?)each["health"] == "DEGRADED" && (int)each["quorum"]!["reachable"]! == 2;
+            }
+        );
         Assert.Matches("is not responding", report["alarms"]!.ToJsonString());
 
         nodes[Enumerable.Range(0, 3).Except([frozen, leader]).Single()].Send(ProcessSignal.Stop);

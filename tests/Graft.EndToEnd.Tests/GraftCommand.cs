@@ -10,12 +10,6 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
 {
     internal const string Project = "Graft.Cli";
 
-    /// <summary>
-    /// The pause before a command is repeated. Each run takes about a quarter of a second of CPU time, so polling
-    /// without a pause would occupy a core.
-    /// </summary>
-    internal static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(500);
-
     /// <summary>The path of the program: an assembly, or the executable that the packages contain.</summary>
     internal static string Program { get; } = ExampleProcess.PathOf(Project);
 

@@ -71,7 +71,9 @@ internal sealed class GraftNodes : IAsyncDisposable
     internal async Task<int> FindLeaderAsync()
     {
         using var http = new HttpClient();
-        while (true)
+        return (await Poll.UntilAsync(QueryAsync, static leader => leader is not null, () => Said))!.Value;
+
+        async Task<int?> QueryAsync()
         {
             foreach (string address in Addresses)
             {
@@ -88,7 +90,7 @@ internal sealed class GraftNodes : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(20, Bound);
+            return null;
         }
     }
 
@@ -106,16 +108,8 @@ internal sealed class GraftNodes : IAsyncDisposable
     /// Repeats a command until it exits with the given code. Use it for conditions that the leader detects only after a
     /// delay.
     /// </summary>
-    internal async Task<GraftCommand> UntilAsync(int code, params string[] typed)
-    {
-        GraftCommand ended;
-        while ((ended = await GraftCommand.RunAsync("", typed, Bound, Root)).Code != code)
-        {
-            await Task.Delay(GraftCommand.PollInterval, Bound);
-        }
-
-        return ended;
-    }
+    internal Task<GraftCommand> UntilAsync(int code, params string[] typed) =>
+        Poll.UntilAsync(() => GraftCommand.RunAsync("", typed, Bound, Root), ended => ended.Code == code, () => Said);
 
     private ExampleProcess Run(string address, string data, params string[] more) =>
         ExampleProcess.Start(

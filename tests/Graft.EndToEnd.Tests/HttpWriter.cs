@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -139,33 +140,34 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
     private async Task SettleAsync(long number, string write, CancellationToken cancellation)
     {
         string? last = null;
-        for (int i = 0; i < TriesMax; i++)
-        {
-            using var request = new HttpRequestMessage(
-                HttpMethod.Get,
-                new Uri(AnyServer(), $"/api/v1/outcome?{write}")
-            );
-            (int status, _, _, last) = await AskAsync(request, cancellation);
-            switch (status == 200 ? JsonDocument.Parse(last).RootElement.GetProperty("outcome").GetString() : null)
+        string? outcome = await Poll.UntilAsync(
+            async () =>
             {
-                case "applied":
-                    _done[number] = 0;
-                    return;
-                case "rejected":
-                    _never.Add(number);
-                    return;
-                default:
-                    await Task.Delay(100, cancellation);
-                    break;
-            }
+                using var request = new HttpRequestMessage(
+                    HttpMethod.Get,
+                    new Uri(AnyServer(), $"/api/v1/outcome?{write}")
+                );
+                (int status, _, _, last) = await AskAsync(request, cancellation);
+                return status == 200 ? JsonDocument.Parse(last).RootElement.GetProperty("outcome").GetString() : null;
+            },
+            static found => found is "applied" or "rejected",
+            () => $"number {number} can't be settled ({write}): {last}"
+        );
+        if (outcome == "applied")
+        {
+            _done[number] = 0;
         }
-
-        _wrong.Add($"number {number} can't be settled ({write}): {last}");
+        else
+        {
+            _never.Add(number);
+        }
     }
 
     private async Task<string> OpenSessionAsync(CancellationToken cancellation)
     {
-        while (true)
+        return (await Poll.UntilAsync(TryOpenAsync, static session => session is not null))!;
+
+        async Task<string?> TryOpenAsync()
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(AnyServer(), "/api/v1/sessions"));
             (int status, _, _, string body) = await AskAsync(request, cancellation);
@@ -174,7 +176,7 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
                 return JsonDocument.Parse(body).RootElement.GetProperty("session").GetString()!;
             }
 
-            await Task.Delay(100, cancellation);
+            return null;
         }
     }
 

@@ -114,10 +114,7 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
     {
         bool isLarge = Settings.DatabaseSize >= SizeWithSnapshot;
         long index = await IndexOfAsync(0) + (isLarge ? LogLength : LogLength / 10);
-        while (await IndexOfAsync(0) < index)
-        {
-            await Task.Delay(100, _nodes.Bound);
-        }
+        await Poll.UntilAsync(async () => await IndexOfAsync(0) >= index);
 
         Tell("written to");
         int leader = await _nodes.FindLeaderAsync();

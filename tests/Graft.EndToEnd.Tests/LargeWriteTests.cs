@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -130,16 +131,17 @@ public sealed class LargeWriteTests(ITestOutputHelper output) : IAsyncDisposable
         while (failure?.Contains("refused to execute", StringComparison.Ordinal) == false)
         {
             Task<string?> writing = _cluster.TryWriteAsync(await Nodes.FindLeaderAsync(), fatal);
-            while (!writing.IsCompleted)
+            await Poll.UntilAsync(async () =>
             {
-                await Task.Delay(20, Nodes.Bound);
                 foreach (int node in Everywhere.Where(node => _cluster.ExecutorTimeOf(node).TotalSeconds >= 1))
                 {
                     Assert.True(++crashes[node] <= CrashesPerNode, $"Node {node + 1} crashed {crashes[node]} times.");
                     await Nodes[node].KillAsync();
                     await Nodes.RestartAsync(node);
                 }
-            }
+
+                return writing.IsCompleted;
+            });
 
             failure = await writing;
             output.WriteLine($"crashes {string.Join(' ', crashes)}: {failure}");
@@ -195,11 +197,15 @@ public sealed class LargeWriteTests(ITestOutputHelper output) : IAsyncDisposable
         int follower = (leader + 1) % EffectsNodes.Count;
         long index = await _cluster.ReadRaftAsync(leader, "last_log_index") + PartsBeforeKill;
         Task<string?> writing = _cluster.TryWriteAsync(leader, sql);
-        while (await _cluster.ReadRaftAsync(follower, "last_log_index") < index)
+        await Poll.UntilAsync(async () =>
         {
-            Assert.True(!writing.IsCompleted || await writing is null, $"{sql} failed before the leader was killed.");
-            await Task.Delay(10, Nodes.Bound);
-        }
+            bool hasParts = await _cluster.ReadRaftAsync(follower, "last_log_index") >= index;
+            Assert.True(
+                hasParts || !writing.IsCompleted || await writing is null,
+                $"{sql} failed before the leader was killed."
+            );
+            return hasParts;
+        });
 
         await Nodes[leader].KillAsync();
         bool isAcknowledged = await writing is null;

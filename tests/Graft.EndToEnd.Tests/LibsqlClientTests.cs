@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>The unmodified libSQL JavaScript client works with a Graft cluster, over HTTP and WebSocket.</summary>
@@ -21,12 +23,10 @@ public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
         );
         using var http = new HttpClient();
         var count = new Uri($"http://{nodes.Addresses[0]}/db/query?q=SELECT+count(*)>20+FROM+transfer");
-        string hasBegun = "";
-        while (!transfers.IsCompleted && !hasBegun.Contains("[[1]]", StringComparison.Ordinal))
-        {
-            await Task.Delay(20, nodes.Bound);
-            hasBegun = await http.GetStringAsync(count, nodes.Bound);
-        }
+        await Poll.UntilAsync(async () =>
+            transfers.IsCompleted
+            || (await http.GetStringAsync(count, nodes.Bound)).Contains("[[1]]", StringComparison.Ordinal)
+        );
 
         if (!transfers.IsCompleted)
         {

@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>
@@ -21,11 +23,12 @@ public sealed class LostDirectoryTests
 
         Task alone = nodes.StartAsync(nodes.Addresses[0], "n1", "-c", nodes.Addresses[0]);
         string reason = $"{nodes.Addresses[0]} belongs to a member of cluster {cluster}";
-        while (!nodes[3].Said.Contains(reason, StringComparison.Ordinal))
+        await Poll.UntilAsync(() =>
         {
-            Assert.False(alone.IsCompleted, nodes.Said);
-            await Task.Delay(20, nodes.Bound);
-        }
+            bool hasRefused = nodes[3].Said.Contains(reason, StringComparison.Ordinal);
+            Assert.True(hasRefused || !alone.IsCompleted, nodes.Said);
+            return hasRefused;
+        });
 
         Assert.Contains("Not bootstrapping a new cluster: ", nodes[3].Said, StringComparison.Ordinal);
         await Task.WhenAll(alone, nodes.RestartAsync(1), nodes.RestartAsync(2));
@@ -43,15 +46,13 @@ public sealed class LostDirectoryTests
 
         foreach (string address in nodes.Addresses[..2])
         {
-            GraftCommand status;
-            do
-            {
-                status = await nodes.ExpectAsync(0, "status", "-c", address);
-            } while (
-                !status.Out.Contains(
-                    "next: another cluster is using one of this cluster's addresses",
-                    StringComparison.Ordinal
-                )
+            await Poll.UntilAsync(
+                () => nodes.ExpectAsync(0, "status", "-c", address),
+                static status =>
+                    status.Out.Contains(
+                        "next: another cluster is using one of this cluster's addresses",
+                        StringComparison.Ordinal
+                    )
             );
         }
 

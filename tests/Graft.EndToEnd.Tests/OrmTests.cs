@@ -31,21 +31,16 @@ public sealed class OrmTests(OrmTests.Cluster cluster) : IClassFixture<OrmTests.
         Task writers = AssertAsync("writers.mjs", [.. nodes.Addresses]);
 
         // Wait until all twelve writers have written.
-        string count = "";
         using var http = new HttpClient();
         var question = new Uri($"http://{nodes.Addresses[0]}/db/query?q=SELECT+count(DISTINCT+writer)+FROM+entry");
-        while (!writers.IsCompleted && !count.Contains("[[12]]", StringComparison.Ordinal))
-        {
-            await Task.Delay(20, nodes.Bound);
-            count = await http.GetStringAsync(question, nodes.Bound);
-        }
+        await Poll.UntilAsync(async () =>
+            writers.IsCompleted
+            || (await http.GetStringAsync(question, nodes.Bound)).Contains("[[12]]", StringComparison.Ordinal)
+        );
 
         int leader = await nodes.FindLeaderAsync();
         await nodes[leader].KillAsync();
-        while (await nodes.FindLeaderAsync() == leader)
-        {
-            // No new leader has been elected yet.
-        }
+        await Poll.UntilAsync(async () => await nodes.FindLeaderAsync() != leader);
 
         await nodes.RestartAsync(leader);
         await File.WriteAllTextAsync(nodes.PathOf("all-up"), "", nodes.Bound);

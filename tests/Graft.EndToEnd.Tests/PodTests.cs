@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -88,13 +89,10 @@ public sealed partial class PodTests
 
         // The empty pods are live but not ready. Even a second bootstrap is rejected while the survivor reports an
         // existing cluster.
-        while (
-            await pods.ProbeAsync(0, "/livez") != HttpStatusCode.OK
-            || await pods.ProbeAsync(2, "/livez") != HttpStatusCode.OK
-        )
-        {
-            await Task.Delay(50, pods.Bound);
-        }
+        await Poll.UntilAsync(async () =>
+            await pods.ProbeAsync(0, "/livez") == HttpStatusCode.OK
+            && await pods.ProbeAsync(2, "/livez") == HttpStatusCode.OK
+        );
 
         await pods.RunAsync(3, "bootstrap", "-c", pods.Cluster, "--timeout", "1s");
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await pods.ProbeAsync(0, "/readyz"));

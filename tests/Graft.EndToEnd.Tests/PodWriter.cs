@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -41,10 +42,7 @@ internal sealed class PodWriter : IAsyncDisposable
             pods.Cluster
         );
         var writer = new PodWriter(pods);
-        while (!await writer.TryAsync("CREATE TABLE IF NOT EXISTS writes(number INTEGER PRIMARY KEY)"))
-        {
-            await Task.Delay(50, pods.Bound);
-        }
+        await Poll.UntilAsync(() => writer.TryAsync("CREATE TABLE IF NOT EXISTS writes(number INTEGER PRIMARY KEY)"));
 
         writer._running = Task.Run(writer.WriteAsync, CancellationToken.None);
         return writer;

@@ -142,20 +142,16 @@ internal sealed partial class Pods : IAsyncDisposable
     /// <summary>Waits until pods are ready, as a Service does.</summary>
     internal async Task UntilReadyAsync(params int[] pods)
     {
-        try
+        foreach (int pod in pods)
         {
-            foreach (int pod in pods)
-            {
-                while (await ProbeAsync(pod, "/readyz") != HttpStatusCode.OK)
+            await Poll.UntilAsync(
+                async () =>
                 {
                     Assert.False(_running[pod]!.HasExited, $"Pod {pod} has ended.\n{Said}");
-                    await Task.Delay(50, Bound);
-                }
-            }
-        }
-        catch (OperationCanceledException late)
-        {
-            throw new TimeoutException($"Pods {string.Join(", ", pods)} aren't ready.\n{Said}", late);
+                    return await ProbeAsync(pod, "/readyz") == HttpStatusCode.OK;
+                },
+                () => $"Pod {pod} isn't ready.\n{Said}"
+            );
         }
     }
 
@@ -199,12 +195,11 @@ internal sealed partial class Pods : IAsyncDisposable
     // A pod reports readiness before it prints the line with its cluster ID.
     private async Task<string> ReadClusterAsync(int pod)
     {
-        Match line;
-        while (!(line = ClusterId().Match(await File.ReadAllTextAsync(LogOf(pod), Bound))).Success)
-        {
-            Assert.False(_running[pod]!.HasExited, $"Pod {pod} has ended.\n{Said}");
-            await Task.Delay(20, Bound);
-        }
+        Match line = await Poll.UntilAsync(
+            async () => ClusterId().Match(await File.ReadAllTextAsync(LogOf(pod), Bound)),
+            found => found.Success || _running[pod]!.HasExited
+        );
+        Assert.True(line.Success, $"Pod {pod} has ended.\n{Said}");
 
         return line.Groups["id"].Value;
     }

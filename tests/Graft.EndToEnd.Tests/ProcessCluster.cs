@@ -105,7 +105,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
     internal async Task<int> FindLeaderAsync(CancellationToken cancellation)
     {
         await using var connections = new NodeConnections(_addresses);
-        while (true)
+        return await Poll.UntilAsync(QueryAsync, static leader => leader >= 0);
+
+        async Task<int> QueryAsync()
         {
             for (int node = 0; node < 3; node++)
             {
@@ -115,7 +117,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(20, cancellation);
+            return -1;
         }
     }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -10,8 +11,6 @@ internal static class SeaweedServer
 {
     internal const string Name = "seaweedfs";
     internal const string Version = "4.18";
-
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Starts the server with an empty bucket. After stopping it, the caller must delete the socket files that it
@@ -161,7 +160,9 @@ internal static class SeaweedServer
     {
         string filer = $"http://127.0.0.1:{files}";
         using var http = new HttpClient();
-        while (!process.HasExited)
+        return await Poll.UntilAsync(TryCreateBucketAsync, isCreated => isCreated || process.HasExited);
+
+        async Task<bool> TryCreateBucketAsync()
         {
             try
             {
@@ -192,9 +193,7 @@ internal static class SeaweedServer
                 // Not listening yet.
             }
 
-            await Task.Delay(Pause, cancellation);
+            return false;
         }
-
-        return false;
     }
 }

@@ -137,7 +137,10 @@ public sealed class SecurityTests : IAsyncDisposable
         await File.WriteAllTextAsync(SecretFile, Secret, Bound);
 
         // The change takes effect within a second.
-        while ((await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", _addresses[0]], Bound)).Code != 4) { }
+        await Poll.UntilAsync(
+            () => GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", _addresses[0]], Bound),
+            static query => query.Code == 4
+        );
 
         string[] asRoot = ["--user", "root", "--password-file", Path.Join(_root, "password")];
         await WriteAsync(all, asRoot);
@@ -180,11 +183,10 @@ public sealed class SecurityTests : IAsyncDisposable
         // All earlier connections have been reopened: no node accepts the old secret, and there is still a quorum.
         foreach (string address in _addresses)
         {
-            while (
-                (
-                    await GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", old], Bound)
-                ).Code != 4
-            ) { }
+            await Poll.UntilAsync(
+                () => GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", old], Bound),
+                static query => query.Code == 4
+            );
         }
 
         await _nodes[2].StopAsync(Bound);

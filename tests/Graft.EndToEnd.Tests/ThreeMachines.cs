@@ -140,22 +140,12 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             return await TypeAsync(machine, line);
         }
 
-        (int Code, string Said) last = default;
-        try
-        {
-            last = await RunAsync(machine, line);
-            while (last.Code != code || !last.Said.Contains(says, StringComparison.Ordinal))
-            {
-                await Task.Delay(GraftCommand.PollInterval, Bound);
-                last = await RunAsync(machine, line);
-            }
-
-            return last.Said;
-        }
-        catch (OperationCanceledException late)
-        {
-            throw new TimeoutException($"'{line}' ended with {last.Code} and not {code}:\n{last.Said}", late);
-        }
+        (_, string said) = await Poll.UntilAsync(
+            () => RunAsync(machine, line),
+            last => last.Code == code && last.Said.Contains(says, StringComparison.Ordinal),
+            () => $"Expected '{line}' to exit with {code}."
+        );
+        return said;
     }
 
     private async Task ServeAsync(int machine, string verb)

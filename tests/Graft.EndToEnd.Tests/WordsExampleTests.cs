@@ -44,10 +44,7 @@ public sealed class WordsExampleTests : IDisposable
             ["check.mjs", proto, .. nodes.Served.Select(static node => node.Authority)],
             Bound
         );
-        while (!run.IsCompleted && await CountAsync(watcher) < 60)
-        {
-            await Task.Delay(10, Bound);
-        }
+        await Poll.UntilAsync(async () => run.IsCompleted || await CountAsync(watcher) >= 60);
 
         await nodes.KillLeaderAsync();
         await File.WriteAllTextAsync(Path.Join(_directory, "lost"), "", Bound);

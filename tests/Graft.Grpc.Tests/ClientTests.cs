@@ -165,10 +165,7 @@ public sealed class ClientTests : IAsyncDisposable
         await StartAsync(founder);
         foreach (GrpcNode node in _nodes)
         {
-            while (node.Node.Group().Members.IncomingVoters.Length < 3 || node.Node.Group().Members.IsJoint)
-            {
-                await Task.Delay(5, Bound);
-            }
+            await Poll.UntilAsync(() => node.Node.Group().Members is { IncomingVoters.Length: >= 3, IsJoint: false });
         }
     }
 

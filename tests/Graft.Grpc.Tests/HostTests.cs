@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using System.Security.Claims;
 using System.Text.Encodings.Web;
+using Graft.Testing;
 using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.Reflection.V1Alpha;
@@ -69,10 +70,7 @@ public sealed class HostTests
     {
         await using GrpcNode first = await GrpcNode.StartAsync();
         await using GrpcNode second = await GrpcNode.StartAsync(first);
-        while (second.Node.Group().Members.IncomingVoters.Length < 2)
-        {
-            await Task.Delay(5, Bound);
-        }
+        await Poll.UntilAsync(() => second.Node.Group().Members.IncomingVoters.Length >= 2);
 
         using AsyncServerStreamingCall<HealthCheckResponse> watch = new Health.HealthClient(second.Channel).Watch(
             new HealthCheckRequest { Service = "graft.leader" },

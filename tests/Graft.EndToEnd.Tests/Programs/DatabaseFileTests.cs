@@ -87,10 +87,9 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
         await RestartAsync(0, "a.db", "b.db", "c.db");
         await RestartAsync(1, "a.db", "b.db", "c.db");
-        while (!(await TypeAsync("doctor")).Contains($"Waiting for {_nodes[2]}", StringComparison.Ordinal))
-        {
-            await Task.Delay(200, _bound.Token);
-        }
+        await Poll.UntilAsync(async () =>
+            (await TypeAsync("doctor")).Contains($"Waiting for {_nodes[2]}", StringComparison.Ordinal)
+        );
 
         await RestartAsync(2, "a.db", "b.db", "c.db");
 

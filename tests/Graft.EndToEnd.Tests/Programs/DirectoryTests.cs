@@ -118,7 +118,9 @@ public sealed class DirectoryTests : IAsyncDisposable
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         client.Timeout = Timeout.InfiniteTimeSpan;
-        while (true)
+        return (await Poll.UntilAsync(TrySendAsync, static body => body is not null))!;
+
+        async Task<string?> TrySendAsync()
         {
             try
             {
@@ -128,7 +130,7 @@ public sealed class DirectoryTests : IAsyncDisposable
             }
             catch (HttpRequestException)
             {
-                await Task.Delay(GraftCommand.PollInterval, cancellation);
+                return null;
             }
         }
     }
@@ -146,22 +148,21 @@ public sealed class DirectoryTests : IAsyncDisposable
     }
 
     // With -q, graft exec does nothing on a machine that doesn't run the application.
-    private async Task<(ProgramMachine Machine, string Output)> RunPythonAsync(
+    private Task<(ProgramMachine Machine, string Output)> RunPythonAsync(
         string[] arguments,
         CancellationToken cancellation
     )
     {
-        for (int at = 0; ; at = (at + 1) % _machines.Count)
+        int attempts = 0;
+        return Poll.UntilAsync(RunOnNextAsync, static ran => ran.Output.Length > 0);
+
+        async Task<(ProgramMachine Machine, string Output)> RunOnNextAsync()
         {
+            int at = attempts++ % _machines.Count;
             string[] command = ["exec", "-q", "--data", "data", "--", "python3", "-c", .. arguments];
             GraftCommand ended = await GraftCommand.RunAsync("", command, cancellation, _machines[at].Directory);
             Assert.False(ended.Error.Contains("Traceback", StringComparison.Ordinal), ended.Error + _machines[at].Said);
-            if (ended.Out.Length > 0)
-            {
-                return (_machines[at], ended.Out);
-            }
-
-            await Task.Delay(GraftCommand.PollInterval, cancellation);
+            return (_machines[at], ended.Out);
         }
     }
 }

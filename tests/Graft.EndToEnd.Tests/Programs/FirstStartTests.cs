@@ -11,7 +11,6 @@ public sealed class FirstStartTests
     public async Task The_application_starts_once_all_machines_are_voters()
     {
         Prerequisite.RequireLinuxX64();
-        using CancellationTokenSource bound = HangLimit.Start();
         string root = Directory.CreateTempSubdirectory("graft-first-start-").FullName;
         string[] nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
         string all = string.Join(',', nodes);
@@ -29,11 +28,8 @@ public sealed class FirstStartTests
         try
         {
             Array.ForEach(machines, static machine => machine.Start());
-            ProgramMachine? first;
-            while ((first = Array.Find(machines, HasStarted)) is null)
-            {
-                await Task.Delay(50, bound.Token);
-            }
+            await Poll.UntilAsync(() => Array.Exists(machines, HasStarted));
+            ProgramMachine first = Array.Find(machines, HasStarted)!;
 
             string members = first
                 .Said.Split(Started)[0]

@@ -24,14 +24,6 @@ public sealed class HealthTests : IAsyncDisposable
         print("repaired")
         """;
 
-    private static readonly string[] Delays =
-    [
-        "has not caught up",
-        "lag is unknown",
-        "no health report",
-        "application-moving",
-    ];
-
     private readonly string _root = Directory.CreateTempSubdirectory("graft-health-").FullName;
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
@@ -57,7 +49,7 @@ public sealed class HealthTests : IAsyncDisposable
         StartMachines();
 
         // The application crashes on all machines. The first one hands over, and becomes a standby.
-        await WaitAsync(() => _machines.Exists(HasHandedOver));
+        await Poll.UntilAsync(() => _machines.Exists(HasHandedOver));
         ProgramMachine standby = _machines.Find(HasHandedOver)!;
         GraftCommand check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
         GraftCommand doctor = await GraftAsync(_root, "doctor", "-c", _nodes[0]);
@@ -80,18 +72,19 @@ public sealed class HealthTests : IAsyncDisposable
         await WaitUntilUpAsync(standby);
 
         await File.WriteAllTextAsync(Path.Join(standby.Directory, "sick"), "", _bound.Token);
-        await WaitAsync(() =>
+        await Poll.UntilAsync(() =>
             Logged(standby, "The health check failed 5 times in a row: GET /up returned status 500.")
         );
         await WaitUntilUpAsync([.. _machines.Where(machine => machine != standby)]);
 
-        // The check also waits for the followers and for the members' reports, but only for a few seconds.
-        do
-        {
-            await Task.Delay(GraftCommand.PollInterval, _bound.Token);
-            check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0]);
-        } while (Array.Exists(Delays, delay => check.Out.Contains(delay, StringComparison.Ordinal)));
-        Assert.Equal(0, check.Code);
+        await Poll.UntilAsync(
+            () => GetAsync(_nodes[0], "api/v1/cluster"),
+            static report =>
+                report.Contains("\"HEALTHY\",\"can_lose\":1", StringComparison.Ordinal)
+                && !report.Contains("is about to move", StringComparison.Ordinal)
+        );
+        check = await GraftAsync(_root, "status", "--check", "-c", _nodes[0], "--timeout", HangLimit.Argument);
+        Assert.True(check.Code == 0, check.Out + check.Error);
     }
 
     private static bool Logged(ProgramMachine machine, string text) =>
@@ -121,41 +114,21 @@ public sealed class HealthTests : IAsyncDisposable
     private Task<GraftCommand> GraftAsync(string directory, params string[] typed) =>
         GraftCommand.RunAsync("", typed, _bound.Token, directory);
 
-    private async Task WaitUntilUpAsync(params ProgramMachine[] candidates)
+    private Task<string[]> WaitUntilUpAsync(params ProgramMachine[] candidates) =>
+        Poll.UntilAsync(
+            () => Task.WhenAll(candidates.Select(machine => GetAsync(_nodes[_machines.IndexOf(machine)], "metrics"))),
+            static all =>
+                all.SelectMany(static metrics => metrics.Split('\n'))
+                    .Any(static line =>
+                        line.StartsWith("graft_program_up{", StringComparison.Ordinal)
+                        && line.EndsWith(" 1", StringComparison.Ordinal)
+                    )
+        );
+
+    private async Task<string> GetAsync(string node, string path)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        while (true)
-        {
-            foreach (ProgramMachine machine in candidates)
-            {
-                string metrics = await http.GetStringAsync(
-                    new Uri($"http://{_nodes[_machines.IndexOf(machine)]}/metrics"),
-                    _bound.Token
-                );
-                if (
-                    metrics
-                        .Split('\n')
-                        .Any(static line =>
-                            line.StartsWith("graft_program_up{", StringComparison.Ordinal)
-                            && line.EndsWith(" 1", StringComparison.Ordinal)
-                        )
-                )
-                {
-                    return;
-                }
-            }
-
-            await PauseAsync();
-        }
+        http.Timeout = HangLimit.Duration;
+        return await http.GetStringAsync(new Uri($"http://{node}/{path}"), _bound.Token);
     }
-
-    private async Task WaitAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            await PauseAsync();
-        }
-    }
-
-    private Task PauseAsync() => Task.Delay(GraftCommand.PollInterval, _bound.Token);
 }

@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>Three machines that run one application. Each has a directory, a node and a port for clients.</summary>
@@ -50,21 +52,19 @@ internal sealed class ProgramMachines : IAsyncDisposable
     internal string Said => string.Join('\n', _all.Select(static (machine, at) => $"--- machine {at}\n{machine.Said}"));
 
     /// <summary>Waits until the application serves its home page.</summary>
-    internal static async Task WaitAsync(HttpClient browser, CancellationToken cancellation)
-    {
-        while (true)
+    internal static Task WaitAsync(HttpClient browser, CancellationToken cancellation) =>
+        Poll.UntilAsync(async () =>
         {
             try
             {
                 await browser.GetStringAsync(browser.BaseAddress, cancellation);
-                return;
+                return true;
             }
             catch (HttpRequestException)
             {
-                await Task.Delay(50, cancellation);
+                return false;
             }
-        }
-    }
+        });
 
     /// <summary>Kills all processes of the machine that runs the application.</summary>
     internal async Task<ProgramMachine> KillLeaderAsync(CancellationToken cancellation)

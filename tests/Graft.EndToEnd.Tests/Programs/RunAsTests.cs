@@ -44,7 +44,6 @@ public sealed class RunAsTests : IDisposable
 
     private async Task<string> RunAsync(string script, string until)
     {
-        using CancellationTokenSource bound = HangLimit.Start();
         string node = $"{PageSession.FindPort()}";
         await using var machine = new ProgramMachine(
             _root,
@@ -65,10 +64,7 @@ public sealed class RunAsTests : IDisposable
             ]
         );
         machine.Start();
-        while (!machine.Said.Contains(until, StringComparison.Ordinal))
-        {
-            await Task.Delay(50, bound.Token);
-        }
+        await Poll.UntilAsync(() => machine.Said.Contains(until, StringComparison.Ordinal), () => machine.Said);
 
         return machine.Said;
     }

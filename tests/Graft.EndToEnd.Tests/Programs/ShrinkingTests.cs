@@ -6,7 +6,7 @@ namespace Graft.EndToEnd.Tests.Programs;
 [Trait("Tier", "All")]
 public sealed class ShrinkingTests : IAsyncDisposable
 {
-    // Counts its starts in the database, and is slow to stop. It ignores SIGTERM if the file "hold" exists.
+    // Counts its starts in the database. After SIGTERM, it keeps running for as long as the file "hold" exists.
     private const string Application = """
         import os, signal, sqlite3, time
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
@@ -14,7 +14,7 @@ public sealed class ShrinkingTests : IAsyncDisposable
         db.execute("create table if not exists starts(n)")
         print("committed start", db.execute("insert into starts values (1)").lastrowid, flush=True)
         signal.sigwait([signal.SIGTERM])
-        signal.pause() if os.path.exists("hold") else time.sleep(1)
+        while os.path.exists("hold"): time.sleep(0.01)
         """;
 
     private const string Write = """
@@ -48,7 +48,13 @@ public sealed class ShrinkingTests : IAsyncDisposable
 
         foreach (int node in leaving)
         {
-            await ChangeAsync(verb, node, last);
+            // The application outlasts the change of the default group.
+            string hold = Path.Join(_machines[node].Directory, "hold");
+            await File.WriteAllTextAsync(hold, "", _commands.Bound);
+            Task change = ChangeAsync(verb, node, last);
+            await Poll.UntilAsync(async () => change.IsCompleted || await HasLostVoteAsync(node, last));
+            File.Delete(hold);
+            await change;
         }
 
         foreach (int node in leaving)
@@ -56,7 +62,7 @@ public sealed class ShrinkingTests : IAsyncDisposable
             // A node that misses the request to stop becomes idle instead.
             await (
                 verb == "remove"
-                    ? UntilAsync(() => Logged(node, "can be deleted") || Logged(node, "is now idle"))
+                    ? Poll.UntilAsync(() => Logged(node, "can be deleted") || Logged(node, "is now idle"))
                     : _commands.UntilAsync(0, "status", "--check", "-c", _nodes[last])
             );
             await _machines[node].DisposeAsync();
@@ -92,18 +98,27 @@ public sealed class ShrinkingTests : IAsyncDisposable
         Assert.Equal((0, "True\n"), (write.Code, write.Out));
     }
 
+    private async Task<bool> HasLostVoteAsync(int node, int seed)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.Timeout = HangLimit.Duration;
+        using HttpResponseMessage response = await http.GetAsync(
+            new Uri($"http://{_nodes[seed]}/nodes"),
+            _commands.Bound
+        );
+        string voters = await response.Content.ReadAsStringAsync(_commands.Bound);
+        return response.IsSuccessStatusCode && !voters.Contains(_nodes[node], StringComparison.Ordinal);
+    }
+
     // Retries until the default group has the change, because an overloaded cluster may refuse it at first.
     private async Task ChangeAsync(string verb, int node, int seed, params string[] flags)
     {
         string[] typed = ["member", verb, _nodes[node], "--yes", "-c", _nodes[seed], .. flags];
-        while (
-            await GraftCommand.RunAsync("", typed, _commands.Bound) is { Code: not 0, Error: var error }
-            && !error.Contains(verb == "remove" ? "is not a member" : "is not a voter", StringComparison.Ordinal)
-        )
-        {
-            TestContext.Current.TestOutputHelper?.WriteLine(error);
-            await Task.Delay(GraftCommand.PollInterval, _commands.Bound);
-        }
+        string alreadyChanged = verb == "remove" ? "is not a member" : "is not a voter";
+        await Poll.UntilAsync(
+            () => GraftCommand.RunAsync("", typed, _commands.Bound),
+            ended => ended.Code == 0 || ended.Error.Contains(alreadyChanged, StringComparison.Ordinal)
+        );
     }
 
     // Returns the machine that runs the application.
@@ -112,7 +127,7 @@ public sealed class ShrinkingTests : IAsyncDisposable
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
         Array.ForEach(_nodes, Start);
-        await UntilAsync(() => _machines.Exists(HasCommitted));
+        await Poll.UntilAsync(() => _machines.Exists(HasCommitted));
         await _commands.UntilAsync(0, "status", "--check", "-c", _nodes[0]);
         return _machines.FindIndex(HasCommitted);
     }
@@ -134,13 +149,5 @@ public sealed class ShrinkingTests : IAsyncDisposable
             )
         );
         _machines[^1].Start();
-    }
-
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            await Task.Delay(GraftCommand.PollInterval, _commands.Bound);
-        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -173,10 +174,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
             await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, "", Cancellation);
         }
 
-        while (server.Server.Database.Machine.OpenTransactions.Open > 0)
-        {
-            await Task.Yield();
-        }
+        await Poll.UntilAsync(() => server.Server.Database.Machine.OpenTransactions.Open == 0);
 
         Assert.Contains(
             "[[0]]",

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -59,19 +60,14 @@ public sealed class ClusterAlarmTests
     private static string[] Ids(JsonNode cluster) =>
         [.. cluster["alarms"]!.AsArray().Select(static alarm => (string)alarm!["id"]!)];
 
-    private static async Task<JsonNode> UntilAsync(TestServer server, Func<JsonNode, bool> isSo)
-    {
-        while (true)
-        {
-            string answer = await server.Client.GetAsync("/api/v1/cluster");
-            Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
-            JsonNode cluster = JsonNode.Parse(answer[4..])!;
-            if (isSo(cluster))
+    private static Task<JsonNode> UntilAsync(TestServer server, Func<JsonNode, bool> isSo) =>
+        Poll.UntilAsync(
+            async () =>
             {
-                return cluster;
-            }
-
-            await Task.Yield();
-        }
-    }
+                string answer = await server.Client.GetAsync("/api/v1/cluster");
+                Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
+                return JsonNode.Parse(answer[4..])!;
+            },
+            isSo
+        );
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -157,11 +158,10 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
     [Fact]
     public async Task Metrics_history_is_available_for_charts()
     {
-        JsonNode history;
-        do
-        {
-            history = await AskAsync("clerk", "/api/v1/metrics/history");
-        } while (history["series"]!["writes"]!["values"]!.AsArray().Count == 0);
+        JsonNode history = await Poll.UntilAsync(
+            () => AskAsync("clerk", "/api/v1/metrics/history"),
+            static found => found["series"]!["writes"]!["values"]!.AsArray().Count > 0
+        );
 
         int[] lengths =
         [

@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.Server.Tests;
 
 public sealed class EventStreamTests
@@ -59,10 +61,7 @@ public sealed class EventStreamTests
         Assert.Contains(nameof(GroupAlarmKind.ApplyHalted), data, StringComparison.Ordinal);
 
         // Log lines are written outside the node's turns, so the event may arrive before the line.
-        while (!log.Lines.Any(static line => line.Id == 1101))
-        {
-            await Task.Yield();
-        }
+        await Poll.UntilAsync(() => log.Lines.Any(static line => line.Id == 1101));
 
         Assert.Contains(
             "has stopped applying the log",

@@ -1,5 +1,6 @@
 using Graft.Client;
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 
 namespace Graft.Server.Tests;
@@ -31,7 +32,7 @@ public sealed class GivenUpCallTests
         Task[] endless = [.. Enumerable.Range(0, ReadersMax).Select(_ => AskAsync(client, Endless, time, over.Token))];
 
         // This query succeeds until the endless queries occupy every reader.
-        while (await IsAnsweredAsync(other, TimeSpan.FromMilliseconds(300))) { }
+        await Poll.UntilAsync(async () => !await IsAnsweredAsync(other, TimeSpan.FromMilliseconds(300)));
 
         if (cancels)
         {

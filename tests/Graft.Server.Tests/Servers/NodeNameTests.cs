@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Storage;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -81,17 +82,16 @@ public sealed class NodeNameTests
             change: dependencies => dependencies with { Disk = disk }
         );
         GraftNode node = server.Server.Node;
-        while (true)
-        {
-            await node.Group().WaitAsync(ReadConsistency.Linearizable, Timeout, TestContext.Current.CancellationToken);
-            MemberView member = (
-                await node.Group().Roster.ListAsync(Timeout, TestContext.Current.CancellationToken)
-            ).Members[0];
-            if (member.Address == server.Server.Address.ToString() && (name is null || member.Name == name))
+        CancellationToken token = TestContext.Current.CancellationToken;
+        MemberView member = await Poll.UntilAsync(
+            async () =>
             {
-                Assert.Equal(node.Name ?? "", member.Name);
-                return node.Name;
-            }
-        }
+                await node.Group().WaitAsync(ReadConsistency.Linearizable, Timeout, token);
+                return (await node.Group().Roster.ListAsync(Timeout, token)).Members[0];
+            },
+            found => found.Address == server.Server.Address.ToString() && (name is null || found.Name == name)
+        );
+        Assert.Equal(node.Name ?? "", member.Name);
+        return node.Name;
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 
 namespace Graft.Server.Tests;
@@ -26,10 +27,9 @@ public sealed class ReplicationApiTests
             }
 
             await using SqliteServer restarted = await StartAsync(later);
-            while (!log.Lines.Any(static line => line.Text.Contains("only to a new cluster", StringComparison.Ordinal)))
-            {
-                await Task.Yield();
-            }
+            await Poll.UntilAsync(() =>
+                log.Lines.Any(static line => line.Text.Contains("only to a new cluster", StringComparison.Ordinal))
+            );
 
             Assert.Equal(ReplicationModeNames.Of(first), await ModeAsync(restarted));
             Assert.Contains("[[1]]", await CountAsync(restarted), StringComparison.Ordinal);

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Graft.Network;
 using Graft.Network.Tests.Sockets;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -128,10 +129,7 @@ public sealed class SharedPortTests
         // Stop the node abruptly: in a graceful shutdown the leader would transfer leadership.
         await goes.Server.Node.DisposeAsync();
         await goes.DisposeAsync();
-        while (stays.Server.Node.Group().Leader is not null)
-        {
-            await Task.Yield();
-        }
+        await Poll.UntilAsync(() => stays.Server.Node.Group().Leader is null);
 
         Assert.StartsWith("200 {", await stays.Client.GetAsync("/status"), StringComparison.Ordinal);
         Assert.Contains("\"error\":", await stays.Client.GetAsync("/nodes"), StringComparison.Ordinal);

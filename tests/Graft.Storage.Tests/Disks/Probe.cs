@@ -6,8 +6,6 @@ namespace Graft.Storage.Tests.Disks;
 /// <summary>Runs Graft.DiskProbe, or a script that calls it, in a separate process with a timeout.</summary>
 internal static class Probe
 {
-    private static readonly TimeSpan Patience = HangLimit.Duration;
-
     /// <summary>The command line that starts the probe built with this test.</summary>
     internal static readonly string[] Command = ["dotnet", Path.Join(AppContext.BaseDirectory, "Graft.DiskProbe.dll")];
 
@@ -80,10 +78,7 @@ internal static class Probe
         }
 
         using Process process = started ?? throw new InvalidOperationException($"{program} was not started.");
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(
-            TestContext.Current.CancellationToken
-        );
-        patience.CancelAfter(Patience);
+        using CancellationTokenSource patience = HangLimit.Start();
         try
         {
             Task<string> output = process.StandardOutput.ReadToEndAsync(patience.Token);
