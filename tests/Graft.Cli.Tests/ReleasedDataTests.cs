@@ -51,10 +51,7 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.NotEqual(0, await new TestTerminal().RunAsync(["query", "SELECT * FROM orders", .. reports]));
 
         // The only node runs this version, so the cluster moves to the newest SQL rules.
-        while (server.Database.Machine.SqlRulesVersion != SqlRules.Newest.Number)
-        {
-            await Task.Delay(10, Token);
-        }
+        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == SqlRules.Newest.Number);
 
         await new TestTerminal().ExpectAsync(0, ["command", "INSERT INTO people(name) VALUES ('Alan')", .. root]);
         Assert.Equal("5", await QueryAsync("SELECT count(*) FROM notes", root));

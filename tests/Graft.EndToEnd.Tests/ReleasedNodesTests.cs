@@ -92,15 +92,10 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
                 ),
         ];
         Assert.True(findings.Length == 0, string.Join('\n', findings));
-        while (
-            !(await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound)).Contains(
-                $"\"sql_rules\":{NewestRules}",
-                StringComparison.Ordinal
-            )
-        )
-        {
-            await Task.Delay(100, _nodes.Bound);
-        }
+        await Poll.UntilAsync(
+            () => _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound),
+            status => status.Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal)
+        );
 
         writers.ForEach(static writer => writer.Dispose());
     }

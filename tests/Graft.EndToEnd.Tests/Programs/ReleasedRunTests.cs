@@ -72,11 +72,7 @@ public sealed class ReleasedRunTests
         );
 
         machine.Start();
-        while (!machine.Said.Contains($"{Done}\n", StringComparison.Ordinal))
-        {
-            Assert.False(directory.Bound.IsCancellationRequested, machine.Said);
-            await Task.Delay(50, TestContext.Current.CancellationToken);
-        }
+        await Poll.UntilAsync(() => machine.Said.Contains($"{Done}\n", StringComparison.Ordinal), () => machine.Said);
 
         // The fixture has the rows 1 to 20 without every fifth one, and the application has added row 100.
         Assert.Contains("shop (17, 260) ('ok',)", machine.Said, StringComparison.Ordinal);

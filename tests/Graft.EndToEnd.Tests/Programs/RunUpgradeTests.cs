@@ -156,15 +156,6 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         Start(at, program);
     }
 
-    private async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            Assert.False(
-                _directory.Bound.IsCancellationRequested,
-                string.Join("\n---\n", _machines.Select(static machine => machine?.Said))
-            );
-            await Task.Delay(50, TestContext.Current.CancellationToken);
-        }
-    }
+    private Task UntilAsync(Func<bool> condition) =>
+        Poll.UntilAsync(condition, () => string.Join("\n---\n", _machines.Select(static machine => machine?.Said)));
 }
