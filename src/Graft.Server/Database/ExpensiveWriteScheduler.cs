@@ -8,6 +8,7 @@ namespace Graft.Server;
 /// <summary>
 /// Admits expensive writes to the log one at a time. A write is expensive if its step budget exceeds the default, or if
 /// the same statements took many steps on their last run. While an expensive write runs, no node applies anything else.
+/// The commit of a transaction that took few steps is an ordinary write, whatever its budget.
 /// </summary>
 /// <remarks>
 /// Clients, forwarding nodes and this node's own HTTP API are queued fairly. If ordinary writes are also arriving, the
@@ -43,19 +44,12 @@ internal sealed class ExpensiveWriteScheduler(
 
     public bool Needs(ReadOnlyMemory<byte> command)
     {
-        long steps = SqlWire.StepBudgetOf(command, out LogIndex parts);
-        bool isLong = steps > SqlRequest.DefaultStepBudget;
-        if (parts != default)
-        {
-            isLong = IsEndOfLong(parts, isLong);
-        }
-        else
-        {
-            isLong = isLong || tookLong(command);
-        }
+        long steps = SqlWire.StepBudgetOf(command, out LogIndex parts, out bool isCheap);
+        bool mayBeLong = steps > SqlRequest.DefaultStepBudget && !isCheap;
+        bool isLong = parts != default ? IsEndOfLong(parts, mayBeLong) : mayBeLong || tookLong(command);
 
         // Parts of the next expensive request don't count as ordinary writes that need a delay.
-        if (!isLong && steps is > 0 and <= SqlRequest.DefaultStepBudget && !_othersWrite)
+        if (!isLong && !mayBeLong && steps > 0 && !_othersWrite)
         {
             _othersWrite = true;
         }

@@ -197,9 +197,13 @@ public static class SqlWire
     /// For a multi-part request (see <see cref="SqlParts"/>), the log index that identifies the request. The first part
     /// contains the step budget, and the final command runs the request.
     /// </param>
-    public static long StepBudgetOf(ReadOnlyMemory<byte> command, out LogIndex parts)
+    public static long StepBudgetOf(ReadOnlyMemory<byte> command, out LogIndex parts) =>
+        StepBudgetOf(command, out parts, out _);
+
+    /// <summary>Returns a command's step budget, and the <see cref="TransactionHead.IsCheap"/> of a commit.</summary>
+    internal static long StepBudgetOf(ReadOnlyMemory<byte> command, out LogIndex parts, out bool isCheap)
     {
-        parts = default;
+        (parts, isCheap) = (default, false);
         try
         {
             switch (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body))
@@ -207,7 +211,9 @@ public static class SqlWire
                 case SqlCommandKind.Statements:
                     return SqlCommandCodec.ReadHead(body, out _).StepBudget;
                 case SqlCommandKind.Transaction:
-                    return TransactionCodec.ReadStepBudget(body);
+                    TransactionHead head = TransactionCodec.ReadHead(body);
+                    isCheap = head.IsCheap;
+                    return head.StepBudget;
                 case SqlCommandKind.LoadRun:
                     return Upload.ReadRun(body).StepBudget;
                 case SqlCommandKind.PartsEnd:
@@ -219,7 +225,7 @@ public static class SqlWire
                             is SqlCommandKind.Statements
                                 or SqlCommandKind.Transaction:
                     parts = new LogIndex((ulong)place);
-                    return StepBudgetOf(first, out _);
+                    return StepBudgetOf(first, out _, out isCheap);
                 default:
                     return 0;
             }

@@ -11,6 +11,7 @@ internal static class TransactionCodec
     private const int DigestBytes = 16;
     private const int ForeignKeysOff = 1;
     private const int HasRecordedResults = 2;
+    private const int IsCheap = 4;
 
     private const int LevelMax = 15;
 
@@ -36,7 +37,11 @@ internal static class TransactionCodec
         writer.Write((byte)SqlCommandKind.Transaction);
         bool hasRecordedResults = calls.Any(static call => !call.RecordedResults.IsEmpty);
         writer.Write(
-            (byte)((head.ForeignKeysOff ? ForeignKeysOff : 0) | (hasRecordedResults ? HasRecordedResults : 0))
+            (byte)(
+                (head.ForeignKeysOff ? ForeignKeysOff : 0)
+                | (hasRecordedResults ? HasRecordedResults : 0)
+                | (head.IsCheap ? IsCheap : 0)
+            )
         );
         writer.WriteInt64(head.Time.ToUnixTimeMilliseconds());
         writer.WriteInt64(unchecked((long)head.Seed));
@@ -76,14 +81,22 @@ internal static class TransactionCodec
     /// <param name="allowsRecordedResults">
     /// Whether calls may contain recorded function results (<c>SqlRules.TellsResults</c>).
     /// </param>
+    /// <param name="allowsCheap">Whether the commit may be marked as cheap (<c>SqlRules.MarksCheapCommits</c>).</param>
     /// <exception cref="SqlFormatException">The command or one of its calls is malformed.</exception>
     internal static TransactionCall[] Read(
         ReadOnlyMemory<byte> body,
         out TransactionHead head,
-        bool allowsRecordedResults = true
+        bool allowsRecordedResults = true,
+        bool allowsCheap = true
     )
     {
-        SqlByteReader reader = ReadHead(body, allowsRecordedResults, out head, out bool hasRecordedResults);
+        SqlByteReader reader = ReadHead(
+            body,
+            allowsRecordedResults,
+            allowsCheap,
+            out head,
+            out bool hasRecordedResults
+        );
         var calls = new TransactionCall[reader.ReadCount("a count of calls", CallBytesMin)];
         for (int i = 0; i < calls.Length; i++)
         {
@@ -107,12 +120,12 @@ internal static class TransactionCodec
         return calls;
     }
 
-    /// <summary>Reads the total step budget of a transaction's calls.</summary>
+    /// <summary>Reads the settings of a transaction, without its calls.</summary>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
-    internal static long ReadStepBudget(ReadOnlyMemory<byte> body)
+    internal static TransactionHead ReadHead(ReadOnlyMemory<byte> body)
     {
-        ReadHead(body, allowsRecordedResults: true, out TransactionHead head, out _);
-        return head.StepBudget;
+        ReadHead(body, allowsRecordedResults: true, allowsCheap: true, out TransactionHead head, out _);
+        return head;
     }
 
     private static IdList ReadIds(ref SqlByteReader reader)
@@ -138,6 +151,7 @@ internal static class TransactionCodec
     private static SqlByteReader ReadHead(
         ReadOnlyMemory<byte> body,
         bool allowsRecordedResults,
+        bool allowsCheap,
         out TransactionHead head,
         out bool hasRecordedResults
     )
@@ -145,7 +159,8 @@ internal static class TransactionCodec
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a transaction");
         hasRecordedResults = (flags & HasRecordedResults) != 0;
-        if ((flags & ~(ForeignKeysOff | (allowsRecordedResults ? HasRecordedResults : 0))) != 0)
+        int allowed = ForeignKeysOff | (allowsRecordedResults ? HasRecordedResults : 0) | (allowsCheap ? IsCheap : 0);
+        if ((flags & ~allowed) != 0)
         {
             throw new SqlFormatException($"Expected the flags of a transaction, found 0x{flags:x2}.");
         }
@@ -165,7 +180,10 @@ internal static class TransactionCodec
             seed,
             units * SqlFormat.StepsPerUnit,
             (flags & ForeignKeysOff) != 0
-        );
+        )
+        {
+            IsCheap = (flags & IsCheap) != 0,
+        };
         return reader;
     }
 

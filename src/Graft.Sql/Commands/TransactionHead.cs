@@ -16,6 +16,13 @@ internal readonly record struct TransactionHead(DateTimeOffset Time, ulong Seed,
     internal string? User { get; init; }
 
     /// <summary>
+    /// Whether the calls took few steps on the originating node, so that the leader schedules the commit as an ordinary
+    /// write. The budget stays as it is, because a replay on newer data may need more steps.
+    /// </summary>
+    /// <remarks>Not a step count: clients see the command, and steps are hidden from restricted users.</remarks>
+    internal bool IsCheap { get; init; }
+
+    /// <summary>
     /// Allocates rowids that don't collide with those of other open transactions on this node. If null, SQLite chooses
     /// them.
     /// </summary>

@@ -27,7 +27,12 @@ internal sealed class TransactionReplay(EntryExecutor executor, IRowIdListener? 
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
     internal EntryEnd Run(ReadOnlyMemory<byte> body, in AppliedAt at, IReadOnlyList<SkippedStatement> skipped)
     {
-        TransactionCall[] calls = TransactionCodec.Read(body, out TransactionHead head, rules.TellsResults);
+        TransactionCall[] calls = TransactionCodec.Read(
+            body,
+            out TransactionHead head,
+            rules.TellsResults,
+            rules.MarksCheapCommits
+        );
         SkippedStatement? rejection = skipped.FirstOrDefault(static skip => !skip.FailsAlone)
             ?? WhyNotAt(head.Time, at.Time);
         if (rejection is not null)

@@ -164,7 +164,8 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal byte[] Command()
     {
         Invariant.Check(IsOpen);
-        return TransactionCodec.Encode(_head, _calls);
+        bool isCheap = session.Rules.MarksCheapCommits && StepsTaken < ExpensiveStatementCache.StepsMin;
+        return TransactionCodec.Encode(_head with { IsCheap = isCheap }, _calls);
     }
 
     /// <summary>Rolls back the transaction so that another can begin.</summary>

@@ -153,7 +153,13 @@ internal sealed record SqlRules
     };
 
     /// <summary>The rule set of version 0.4.0. This set is unreleased and can still change.</summary>
-    internal static readonly SqlRules Fifth = Fourth with { Number = 5, ReleasedAs = null, ExtendsRowChanges = true };
+    internal static readonly SqlRules Fifth = Fourth with
+    {
+        Number = 5,
+        MarksCheapCommits = true,
+        ReleasedAs = null,
+        ExtendsRowChanges = true,
+    };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
     internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth];
@@ -401,6 +407,9 @@ internal sealed record SqlRules
     /// Rule set 1 omits the flags, so JSON read from an index becomes a quoted string.
     /// </summary>
     public bool MarksSubtypes { get; init; }
+
+    /// <summary>A commit may have the flag <see cref="TransactionHead.IsCheap"/>, which rule set 4 rejects.</summary>
+    public bool MarksCheapCommits { get; init; }
 
     /// <summary>
     /// Compile cost is measured on the same tokens and names that SQLite finds in the SQL

@@ -92,6 +92,52 @@ public sealed class ExpensiveWriteSchedulerTests
         Assert.Equal([false, false, false, true, false, false, false, false], needs);
     }
 
+    [Theory]
+    [InlineData(ReplicationMode.Effects)]
+    [InlineData(ReplicationMode.Statements)]
+    public async Task A_commit_keeps_its_budget_and_waits_only_if_its_transaction_took_many_steps(ReplicationMode mode)
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+            options.Replication = mode
+        );
+        await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(id INTEGER PRIMARY KEY, who)"]""");
+        await using var client = new GraftClient(new ClientOptions { Seeds = [server.Server.Address] });
+        var turns = new ExpensiveWriteScheduler(static _ => false, TimeSpan.FromMinutes(1), new VirtualTime());
+        List<bool> needs = [];
+
+        foreach (string first in (string[])["SELECT 1", Long, "SELECT 1"])
+        {
+            await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
+                (query, level, cancel) => client.QueryAsync(query, level, TimeSpan.FromMinutes(1), cancel),
+                (command, cancel) =>
+                {
+                    needs.Add(turns.Needs(command));
+                    Assert.Equal(SqlRequest.StepBudgetMax, SqlWire.StepBudgetOf(command, out _));
+                    return client.WriteAsync(command, TimeSpan.FromMinutes(1), cancel);
+                },
+                new SqlTransactionOptions { StepBudget = SqlRequest.StepBudgetMax },
+                cancellation
+            );
+            await transaction.ExecuteAsync(new SqlRequest([new SqlStatement(first)]), cancellation);
+            await transaction.ExecuteAsync(new SqlRequest([new SqlStatement("DELETE FROM t")]), cancellation);
+            await transaction.CommitAsync(default, cancellation);
+        }
+
+        Assert.Equal([false, true, false], needs);
+    }
+
+    [Fact]
+    public void Released_rule_sets_reject_a_commit_that_is_marked_as_cheap()
+    {
+        var head = new TransactionHead(DateTimeOffset.UnixEpoch, 0, 1000, ForeignKeysOff: false) { IsCheap = true };
+        byte[] command = TransactionCodec.Encode(head, []);
+
+        Assert.Throws<SqlFormatException>(() =>
+            TransactionCodec.Read(command.AsMemory(2), out _, allowsCheap: SqlRules.Fourth.MarksCheapCommits)
+        );
+    }
+
     private static async Task PostAsync(SqliteServer server, string budget)
     {
         string answer = await server.Client.PostAsync($"/db/execute?timeout=60s&{budget}", $"[\"{Long}\"]");
