@@ -62,6 +62,15 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
             {
                 mayBeApplied |= _session != 0;
             }
+            catch (RejectedException rejected) when (mayBeApplied && rejected.Reason != RejectReason.Fenced)
+            {
+                // Return no write ID, because the entry's result includes the results of other clients' requests.
+                _session = 0;
+                throw new UnknownOutcomeException(
+                    $"An earlier attempt of the write may have been applied. The retry failed: {rejected.Message}",
+                    default
+                );
+            }
             catch (GraftException)
             {
                 // The sequence number may have been consumed, so start a new session.

@@ -49,7 +49,9 @@ test('A new session is opened when the first one expires', async () => {
 test('If the outcome of a write stays unknown, the user is told to check the data', async () => {
   const { results } = await run([failure(0), failure(0), failure(0), failure(0), failure(0)]);
   const expired = await run([failure(0), failure(409)]);
+  const rejected = await run([failure(504, 'unknown'), failure(503, 'rejected')]);
 
+  assert.match(rejected.results[0], /may still have been applied/);
   assert.match(results[0], /may still have been applied/);
   assert.match(expired.results[0], /may still have been applied/);
 });

@@ -250,6 +250,17 @@ public sealed class WriteQueueTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_rejected_retry_leaves_the_outcome_of_a_write_unknown()
+    {
+        _server.Database.Loss = new UnknownOutcomeException("lost", default);
+        _server.Database.AfterLoss = new RejectedException(RejectReason.DiskFull, "full");
+
+        string answer = await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]""");
+
+        Assert.Contains("may have been applied", answer, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_queued_write_with_an_idempotency_key_is_rejected()
     {
         string answer = await _server.Client.AskAsync(

@@ -19,6 +19,9 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
     /// <summary>Thrown by the next write after it has been applied, to simulate a lost response.</summary>
     internal Exception? Loss { get; set; }
 
+    /// <summary>Thrown by the call that follows a <see cref="Loss"/>.</summary>
+    internal Exception? AfterLoss { get; set; }
+
     /// <summary>Completes when the first write arrives.</summary>
     internal TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -68,7 +71,7 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
         WriteResult written = await group.WriteAsync(Encoding.UTF8.GetBytes(command), options, cancellation);
         if (Loss is { } loss)
         {
-            Loss = null;
+            (Loss, Next) = (null, AfterLoss);
             throw loss;
         }
 

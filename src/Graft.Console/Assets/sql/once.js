@@ -47,7 +47,8 @@ export class Writer {
           this.#forget();
           key = await this.#next();
         } else if (!isLost || attempt === attemptsMax) {
-          throw isUnsure && outcome !== 'rejected' ? unsure(error) : error;
+          // A rejection covers only this attempt. An earlier one may still take effect.
+          throw isUnsure ? unsure(error) : error;
         } else {
           await this.ways.wait(attempt * 400);
         }
