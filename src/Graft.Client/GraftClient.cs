@@ -187,6 +187,10 @@ public sealed class GraftClient : IAsyncDisposable
             _session.Release(name, isUnresolved: false);
             throw;
         }
+        catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired)
+        {
+            throw UnknownOutcomeException.OfExpiredSession(write);
+        }
         catch (RejectedException rejected)
         {
             // Only the fence request was rejected. The write's outcome is still unknown.

@@ -160,6 +160,14 @@ public sealed class FailureTests
         Assert.Contains("UNKNOWN", FailureText.ForPeople(failure), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_unknown_outcome_names_the_command_that_resolves_it()
+    {
+        Failure failure = Map(new UnknownOutcomeException("Lost.", new WriteId(default, 12, 3)), CallKind.Write, null);
+
+        Assert.StartsWith("graft command --resolve 12/3 -c ", failure.Hints[^1], StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(RejectReason.DiskFull, 6)]
     [InlineData(RejectReason.TooLarge, 6)]

@@ -1,11 +1,12 @@
 using System.Text.Json;
 using Graft.Network;
 using Graft.Server;
+using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
-/// <summary>Tests that imports and backups report what happened to the data.</summary>
+/// <summary>Tests that imports, backups and resolved writes report what happened to the data.</summary>
 public sealed class ReportedOutcomeTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -56,6 +57,47 @@ public sealed class ReportedOutcomeTests : IDisposable
 
         using var report = JsonDocument.Parse(backup.Out);
         Assert.InRange(report.RootElement.GetProperty("index").GetUInt64(), 2UL, server.Node.Group().Applied.Value);
+    }
+
+    [Fact]
+    public async Task A_resolved_write_has_the_output_and_exit_code_of_the_original()
+    {
+        await using GraftServer server = await StartAsync();
+        string peer = server.Address.ToString();
+        ulong session = await server.Node.Group().OpenSessionAsync(TimeSpan.FromHours(1));
+        ulong number = 0;
+        (string[] Sql, int ExitCode, string Output)[] writes =
+        [
+            (["CREATE TABLE t(a UNIQUE)", "INSERT INTO t VALUES ('ada') RETURNING a"], 0, "ada"),
+            (["INSERT INTO t VALUES ('ada')"], 7, "NOT applied"),
+            (["INSERT INTO t VALUES ('ada')", "INSERT INTO t VALUES ('bob')"], 7, "PARTIAL"),
+            (["INSERT INTO t VALUES ('eve')", "INSERT INTO t VALUES ('ada')"], 7, "unless"),
+            (["INSERT INTO t VALUES (1) RETURNING zeroblob(300000)"], 9, "too large"),
+        ];
+
+        foreach ((string[] sql, int exitCode, string output) in writes)
+        {
+            await server.Database.ExecuteAsync(
+                new SqlRequest([.. sql.Select(static text => new SqlStatement(text))])
+                {
+                    AllOrNothing = false,
+                    AnswerBytesMax = 1 << 20,
+                },
+                new WriteOptions { Session = session, Sequence = ++number },
+                TestContext.Current.CancellationToken
+            );
+            await ExpectAsync($"{session}/{number}", exitCode, output);
+        }
+
+        await ExpectAsync($"{session}/99", 6, "NOT applied");
+        await ExpectAsync("999999/1", 9, "no longer remembers");
+        await ExpectAsync("17", 2, "SESSION/NUMBER");
+
+        async Task ExpectAsync(string id, int code, string text)
+        {
+            TestTerminal run = await new TestTerminal().ExpectAsync(code, "command", "--resolve", id, "-c", peer);
+            Assert.Contains(text, run.Out + run.Talk, StringComparison.Ordinal);
+        }
     }
 
     private async Task<GraftServer> StartAsync() =>

@@ -43,7 +43,14 @@ internal static class FailureMap
                     Hints = [$"graft member list -c {seeds.First}"],
                 };
             case UnknownOutcomeException unknown:
-                return OfUnknown(unknown, kind, timeout, status);
+                string resolve = $"graft command --resolve {unknown.Write.Session}/{unknown.Write.Sequence}";
+                bool isResolvable = kind == CallKind.Write && unknown is { Write.Session: not 0, IsForgotten: false };
+                return OfUnknown(
+                    unknown,
+                    kind,
+                    timeout,
+                    isResolvable ? [status, $"{resolve} -c {seeds.First}"] : [status]
+                );
             case ReadFailedException { Reason: RejectReason.TimedOut, UnfinishedLevel: null } interrupted
                 when seen is not null && HasLeader(seen):
                 // A node failed, or an outage has just ended. Scripts rely on this exit code to retry.
@@ -198,11 +205,17 @@ internal static class FailureMap
             Outcome = outcome,
         };
 
-    private static Failure OfUnknown(UnknownOutcomeException unknown, CallKind kind, TimeSpan timeout, string status) =>
+    private static Failure OfUnknown(
+        UnknownOutcomeException unknown,
+        CallKind kind,
+        TimeSpan timeout,
+        ImmutableArray<string> hints
+    ) =>
         unknown.IsAnswerLost
-            ? new Failure(FailureCode.Error, "the write was applied, but its result was lost")
+            ? new Failure(FailureCode.Error, "the write was executed, but its result was lost")
             {
-                Facts = [Sentence(unknown.Message)],
+                Facts = [Sentence(unknown.Message), "a statement may have failed; check the data before you retry"],
+                Outcome = Outcome.Unknown,
             }
             : new Failure(
                 FailureCode.UnknownOutcome,
@@ -212,7 +225,7 @@ internal static class FailureMap
             {
                 Facts = [Sentence(unknown.Message)],
                 Outcome = Outcome.Unknown,
-                Hints = [status],
+                Hints = hints,
             };
 
     private static Failure Leaderless(

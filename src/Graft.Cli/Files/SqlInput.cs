@@ -36,6 +36,11 @@ internal sealed class SqlInput
         command.Options.Add(_parameters);
     }
 
+    /// <summary>Returns whether the command line has SQL or parameters.</summary>
+    internal bool IsGiven(Invocation run) =>
+        (run.Typed.GetValue(_sql) ?? run.Typed.GetValue(_file)) is not null
+        || run.Typed.GetValue(_parameters) is [_, ..];
+
     internal async Task<SqlStatement> ReadAsync(Invocation run, CancellationToken cancellation)
     {
         string? sql = run.Typed.GetValue(_sql);

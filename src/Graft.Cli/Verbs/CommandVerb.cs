@@ -14,6 +14,11 @@ internal static class CommandVerb
         {
             Description = "Continue after a statement fails. By default, either all statements are applied or none is",
         };
+        var resolve = new Option<string?>("--resolve")
+        {
+            Description = "Print the result of an earlier write whose outcome was unknown, instead of running SQL",
+            HelpName = "id",
+        };
         var verb = new GraftVerb("command", "Run SQL statements that modify the database", VerbGroup.Machine)
         {
             Examples =
@@ -31,8 +36,18 @@ internal static class CommandVerb
         verb.Aliases.Add("exec");
         input.AddTo(verb);
         verb.Options.Add(continueOnError);
+        verb.Options.Add(resolve);
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
+            if (run.Typed.GetValue(resolve) is { } id)
+            {
+                WriteResult resolved =
+                    input.IsGiven(run) || run.Typed.GetValue(continueOnError)
+                        ? throw Failure.Usage("--resolve can't be combined with SQL, --param or --continue-on-error")
+                        : await WriteLookup.ResolveAsync(connection, id, cancellation);
+                return await PrintAsync(run, resolved, connection.Elapsed, WriteLookup.Describe);
+            }
+
             SqlStatement statement = await input.ReadAsync(run, cancellation);
             bool isAtomic = !run.Typed.GetValue(continueOnError);
 
@@ -48,13 +63,15 @@ internal static class CommandVerb
                 async (client, cancel) => await client.SendAsync(request, timeout, run.LongTimeout, cancel),
                 cancellation
             );
-            if (StateMachineResponse.OfProgram(written.Answer) is { } output)
-            {
-                return await StateMachineResponse.PrintAsync(run, output, written.Index.Value);
-            }
-
-            SqlAnswer response = run.Shape.Pick(SqlWire.DecodeAnswer(written.Answer));
-            return await PrintAsync(run, written, response, statements, isAtomic, connection.Elapsed);
+            return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
+                FailureMap.OfSql(
+                    failure,
+                    failure.Item >= 0 ? statements[failure.Item].Sql : "",
+                    response.Refusal is null && !isAtomic && response.Results.Any(result => result is not SqlFailure)
+                        ? Outcome.Partial
+                        : Outcome.NotApplied
+                )
+            );
         });
     }
 
@@ -85,24 +102,22 @@ internal static class CommandVerb
     private static async Task<int> PrintAsync(
         Invocation run,
         WriteResult written,
-        SqlAnswer response,
-        SqlStatement[] statements,
-        bool isAtomic,
-        TimeSpan elapsed
+        TimeSpan elapsed,
+        Func<SqlAnswer, SqlFailure, Failure> describe
     )
     {
+        if (StateMachineResponse.OfProgram(written.Answer) is { } output)
+        {
+            return await StateMachineResponse.PrintAsync(run, output, written.Index.Value);
+        }
+
+        SqlAnswer response = run.Shape.Pick(SqlWire.DecodeAnswer(written.Answer));
         if (response.FirstFailure is { } failure)
         {
-            bool isPartial =
-                response.Refusal is null && !isAtomic && response.Results.Any(result => result is not SqlFailure);
+            Failure error = describe(response, failure);
+            bool isPartial = error.Outcome == Outcome.Partial;
             await run.Terminal.Data.WriteAsync(isPartial && !run.IsJson ? AnswerText.Rows(response, run.Shape) : "");
-            throw new FailureException(
-                FailureMap.OfSql(
-                    failure,
-                    failure.Item >= 0 ? statements[failure.Item].Sql : "",
-                    isPartial ? Outcome.Partial : Outcome.NotApplied
-                )
-            );
+            throw new FailureException(error);
         }
 
         if (run.IsJson)

@@ -55,6 +55,8 @@ internal static class FailureMap
     {
         string advice = unknown switch
         {
+            { IsAnswerLost: true, Write.Session: not 0 } =>
+                "The write was executed, but its result or error is lost. Check the database before you retry.",
             { IsAnswerLost: true } => "The write was applied, but its result is not available.",
             { IsForgotten: true } => "The write may have been applied. Check the database before you retry.",
             _ => "The write may have been applied, or may still be applied. Check the database before you retry.",

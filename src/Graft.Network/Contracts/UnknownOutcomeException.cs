@@ -29,4 +29,20 @@ public sealed class UnknownOutcomeException(string message, WriteId write) : Gra
     /// retry fails in the same way.
     /// </summary>
     public bool IsForgotten { get; init; }
+
+    /// <summary>
+    /// Whether the command only commits the caller's request, so that its result is not the result of that request.
+    /// </summary>
+    internal bool IsCommitOnly { get; set; }
+
+    /// <summary>Creates the error for an attempt to resolve a write whose session has expired.</summary>
+    internal static UnknownOutcomeException OfExpiredSession(WriteId id) =>
+        new(
+            $"Session {id.Session} has expired or was closed, so the outcome of the write can no longer be "
+                + "determined. Check the data before you retry.",
+            id
+        )
+        {
+            IsForgotten = true,
+        };
 }

@@ -2,14 +2,11 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
-using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>
-/// Administration endpoints for cluster status, membership and leadership, and for looking up the outcome of a write.
-/// </summary>
+/// <summary>Administration endpoints for cluster status, membership and leadership.</summary>
 internal sealed class AdministrationApi(
     ClusterView cluster,
     WriteQueue queue,
@@ -248,51 +245,6 @@ internal sealed class AdministrationApi(
         );
     }
 
-    /// <summary>
-    /// Resolves a write whose outcome is unknown. The lookup makes the outcome final: a write that is reported as
-    /// rejected can't be applied later.
-    /// </summary>
-    internal async Task OutcomeAsync(RequestContext exchange)
-    {
-        WriteId write = ReadWrite(exchange.Parameters);
-        var outcome = new JsonObject();
-        try
-        {
-            WriteResult result = await cluster.Group.ResolveAsync(write, exchange.Timeout);
-            outcome["outcome"] = "applied";
-            outcome["index"] = result.Index.Value;
-            if (FindFailure(result.Answer) is { } failure)
-            {
-                outcome["message"] = $"the write was executed, but failed: {failure.Message}";
-            }
-        }
-        catch (UnknownOutcomeException unknown)
-        {
-            outcome["outcome"] = unknown.IsAnswerLost ? "applied" : "unknown";
-            outcome["message"] = unknown.Message;
-        }
-        catch (RejectedException rejected)
-        {
-            outcome["outcome"] = "rejected";
-            outcome["message"] = rejected.Message;
-        }
-
-        await RespondAsync(exchange, outcome);
-    }
-
-    // A write looked up by log position has no stored result, and other state machines use their own result formats.
-    private static SqlFailure? FindFailure(ReadOnlyMemory<byte> answer)
-    {
-        try
-        {
-            return answer.IsEmpty ? null : SqlWire.DecodeAnswer(answer).FirstFailure;
-        }
-        catch (SqlFormatException)
-        {
-            return null;
-        }
-    }
-
     internal Task QueueAsync(RequestContext exchange) => RespondAsync(exchange, _report.OfQueue());
 
     private static Task RespondAsync(RequestContext exchange, JsonNode body) =>
@@ -323,33 +275,5 @@ internal sealed class AdministrationApi(
                     prefix.Length > 0 ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest,
                     prefix + NoSuchNode
                 );
-    }
-
-    private static WriteId ReadWrite(QueryParameters parameters)
-    {
-        const string Usage =
-            "specify entry=<term>.<index>, session=<id>&sequence=<number>, or both, as returned in the "
-            + "X-Graft-Write header";
-        EntryId entry = default;
-        if (parameters.Find("entry") is { } text)
-        {
-            string[] parts = text.Split('.');
-            entry =
-                parts.Length == 2
-                    ? EntryId.Of(ReadNumber(parts[0]), ReadNumber(parts[1]))
-                    : throw new RequestRefusedException(Usage);
-        }
-
-        // Don't default a missing sequence number to zero: resolving a write that hasn't arrived yet prevents that
-        // write from ever being applied.
-        (string? session, string? sequence) = (parameters.Find("session"), parameters.Find("sequence"));
-        return (session is null) == (sequence is null) && (entry != default || session is not null)
-            ? new WriteId(entry, session is null ? 0 : ReadNumber(session), sequence is null ? 0 : ReadNumber(sequence))
-            : throw new RequestRefusedException(Usage);
-
-        static ulong ReadNumber(string text) =>
-            ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-                ? number
-                : throw new RequestRefusedException(Usage);
     }
 }

@@ -176,7 +176,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 
         SetHeaders(
             exchange.Parameters.Has(Commit) && answer.FirstFailure is null
-                ? await CommitAsync(exchange, transaction)
+                ? await CommitAfterStatementsAsync(exchange, transaction)
                 : transaction.BeganAt
         );
         var tail = new ResponseMetadata(exchange.Elapsed, null);
@@ -188,6 +188,22 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         {
             cluster.SetServedBy(exchange);
             exchange.SetHeader("X-Graft-Index", index.Value);
+        }
+    }
+
+    private static async ValueTask<LogIndex> CommitAfterStatementsAsync(
+        RequestContext exchange,
+        SqlTransaction transaction
+    )
+    {
+        try
+        {
+            return await CommitAsync(exchange, transaction);
+        }
+        catch (UnknownOutcomeException unknown)
+        {
+            unknown.IsCommitOnly = true;
+            throw;
         }
     }
 

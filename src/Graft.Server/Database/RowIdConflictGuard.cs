@@ -105,6 +105,11 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
         {
             return null;
         }
+        catch (UnknownOutcomeException unknown)
+        {
+            unknown.IsCommitOnly = true;
+            throw;
+        }
     }
 
     private readonly struct Deadline(TimeProvider time, TimeSpan timeout)

@@ -27,8 +27,12 @@ internal static class RouteTable
 
     /// <summary>Creates the gRPC routes.</summary>
     internal static Route[] CreateRpc(ApiServices services) =>
-        new RpcApi(services.Cluster, services.Data, services.Administration, (context, parameters) =>
-            services.BeginRequest(context, parameters, isWithinCall: true)
+        new RpcApi(
+            services.Cluster,
+            services.Data,
+            services.Administration,
+            new OutcomeApi(services.Cluster, services.Database),
+            (context, parameters) => services.BeginRequest(context, parameters, isWithinCall: true)
         ).Routes;
 
     // rqlite's API, plus the liveness probe and the metrics page.
@@ -128,7 +132,10 @@ internal static class RouteTable
                 Delete = transactions.RollBackAsync,
             },
             new Route("/api/v1/transactions/commit", RequiredPermission.Login) { Post = transactions.CommitAsync },
-            new Route("/api/v1/outcome", RequiredPermission.Writing) { Get = administration.OutcomeAsync },
+            new Route("/api/v1/outcome", RequiredPermission.Writing)
+            {
+                Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
+            },
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
             new Route("/api/v1/openapi.json", RequiredPermission.Login)
             {

@@ -16,6 +16,9 @@ internal static class Failures
     internal const string Rejected = "rejected";
     private const string Unknown = "unknown";
 
+    /// <summary>The parameter in <c>X-Graft-Write</c> for <see cref="UnknownOutcomeException.IsCommitOnly"/>.</summary>
+    internal const string CommitOnly = "commit";
+
     internal static bool IsKnown(Exception failure) =>
         failure
             is RequestRefusedException
@@ -87,7 +90,7 @@ internal static class Failures
         if (failure is UnknownOutcomeException unknown)
         {
             SetUnknown(context);
-            headers["X-Graft-Write"] = Describe(unknown.Write);
+            headers["X-Graft-Write"] = DescribeLookup(context.Request, unknown);
         }
         else if (
             failure is RejectedException { Reason: not (RejectReason.SessionExpired or RejectReason.AnswerForgotten) }
@@ -117,8 +120,19 @@ internal static class Failures
             : HttpText.WriteAsync(context, text);
     }
 
+    /// <summary>Returns the value of <c>X-Graft-Write</c>.</summary>
+    /// <remarks>The log doesn't record the request's response format, so the client passes it to the lookup.</remarks>
+    internal static string DescribeLookup(HttpRequest request, UnknownOutcomeException unknown) =>
+        unknown.Write == default
+            ? ""
+            : Describe(unknown.Write)
+                + (unknown.IsCommitOnly ? $"&{CommitOnly}" : "")
+                + AnswerForm
+                    .Of(QueryParameters.Parse(request.QueryString.Value ?? ""), isOfQuery: false)
+                    .ToParameters();
+
     /// <summary>Formats a write id as query parameters for <c>/api/v1/outcome</c>.</summary>
-    internal static string Describe(WriteId write)
+    private static string Describe(WriteId write)
     {
         List<string> parts = [];
         if (write.Entry != default)

@@ -24,6 +24,14 @@ internal sealed record AnswerForm
 
     internal ValueEncoding Typing { get; init; }
 
+    /// <summary>Returns the query parameters that select this format of results, each after an ampersand.</summary>
+    internal string ToParameters() =>
+        (IsAssociative ? "&associative" : "")
+        + (IsQualified ? "&qualify_columns" : "")
+        + (IsOfEachStatement ? "&all_results" : "")
+        + (Typing == ValueEncoding.Lossless ? "&typing=lossless" : "")
+        + (Typing == ValueEncoding.BlobArray ? "&blob_array" : "");
+
     internal static AnswerForm Of(QueryParameters parameters, bool isOfQuery) =>
         new()
         {

@@ -14,23 +14,62 @@ internal sealed class AnswerWriter
 
     /// <summary>Writes the response.</summary>
     /// <param name="answer">The request's results.</param>
-    /// <param name="statements">The request's statements. Clients expect one result per SQL text.</param>
+    /// <param name="statements">
+    /// The request's statements, or null if they are no longer known. Clients expect one result per SQL text.
+    /// </param>
     /// <param name="isAllOrNothing">Whether the statements after the first error were skipped.</param>
     /// <param name="tail">The metadata that follows the results.</param>
     internal void Write(
         SqlAnswer answer,
-        IReadOnlyList<SqlStatement> statements,
+        IReadOnlyList<SqlStatement>? statements,
         bool isAllOrNothing,
         ResponseMetadata tail = default
     )
     {
         _json.BeginObject();
+        WriteResults(answer, statements, isAllOrNothing, tail.Elapsed);
+        WriteTail(answer.Refusal?.Message, tail);
+    }
+
+    /// <summary>Writes the outcome of a write, followed by the fields of the write's own response.</summary>
+    internal void Write(WriteOutcome outcome)
+    {
+        _json.BeginObject();
+        _json.Name("outcome");
+        _json.Text(outcome.Name);
+        if (outcome.Index is { } index)
+        {
+            _json.Name("index");
+            _json.Number(index);
+        }
+
+        if (outcome.Message is { } message)
+        {
+            _json.Name("message");
+            _json.Text(message);
+        }
+
+        if (outcome.Answer is { } answer)
+        {
+            WriteResults(answer, statements: null, isAllOrNothing: false, elapsed: null);
+        }
+
+        WriteTail(outcome.Answer?.Refusal?.Message, default);
+    }
+
+    private void WriteResults(
+        SqlAnswer answer,
+        IReadOnlyList<SqlStatement>? statements,
+        bool isAllOrNothing,
+        TimeSpan? elapsed
+    )
+    {
         _json.Name("results");
         _json.BeginArray();
         if (answer is { Refusal: { } whole, Results.Count: 0 })
         {
             // rqlite clients look for errors only in the results, and would treat an empty list as success.
-            WriteResult(whole, tail.Elapsed);
+            WriteResult(whole, elapsed);
         }
         else
         {
@@ -40,12 +79,11 @@ internal sealed class AnswerWriter
                     : ByText(answer, statements, isAllOrNothing)
             )
             {
-                WriteResult(result, tail.Elapsed);
+                WriteResult(result, elapsed);
             }
         }
 
         _json.EndArray();
-        WriteTail(answer.Refusal?.Message, tail);
     }
 
     /// <summary>Writes a response with no results and an optional error.</summary>
@@ -62,12 +100,13 @@ internal sealed class AnswerWriter
     // last statement's result.
     private static IEnumerable<SqlResult?> ByText(
         SqlAnswer answer,
-        IReadOnlyList<SqlStatement> statements,
+        IReadOnlyList<SqlStatement>? statements,
         bool isAllOrNothing
     )
     {
         int next = 0;
-        for (int item = 0; item < statements.Count; item++)
+        int count = statements?.Count ?? (answer.Results is [.., var final] ? final.Item + 1 : 0);
+        for (int item = 0; item < count; item++)
         {
             SqlResult? last = null;
             for (; next < answer.Results.Count && answer.Results[next].Item == item; next++)
@@ -75,7 +114,7 @@ internal sealed class AnswerWriter
                 last = last is SqlFailure ? last : answer.Results[next];
             }
 
-            if (last is not null || statements[item].Sql.Length > 0)
+            if (last is not null || statements is null || statements[item].Sql.Length > 0)
             {
                 yield return last;
             }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
@@ -19,6 +20,7 @@ internal sealed class RpcApi(
     ClusterView cluster,
     DataApi data,
     AdministrationApi administration,
+    OutcomeApi outcomes,
     Func<HttpContext, QueryParameters, RequestContext> begin
 )
 {
@@ -83,19 +85,29 @@ internal sealed class RpcApi(
         return new V1.WriteResponse { Index = index, Answer = answer };
     }
 
-    // Doesn't return the write's result. A client that needs the result resends the write with the same sequence
-    // number.
     private async Task<IMessage> ResolveAsync(RequestContext exchange, V1.ResolveRequest request)
     {
         CheckGroup(request.Group);
         GroupMessages.Validate(request);
         try
         {
-            WriteResult result = await cluster.Group.ResolveAsync(
+            WriteOutcome outcome = await outcomes.ResolveAsync(
+                exchange,
                 new WriteId(default, request.Session, request.Number),
                 RpcCall.TimeoutOf(exchange.Request)
             );
-            return new V1.ResolveResponse { Done = true, Index = result.Index.Value };
+            var body = new ArrayBufferWriter<byte>();
+            if (outcome.Answer is { } answer)
+            {
+                new AnswerWriter(body, new AnswerForm()).Write(answer, statements: null, isAllOrNothing: false);
+            }
+
+            return new V1.ResolveResponse
+            {
+                Done = true,
+                Index = outcome.Index ?? 0,
+                Answer = UnsafeByteOperations.UnsafeWrap(body.WrittenMemory),
+            };
         }
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
         {

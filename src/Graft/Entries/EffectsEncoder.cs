@@ -29,7 +29,7 @@ internal readonly struct EffectsEncoder
     /// <param name="parts">The number of parts that <see cref="Execution.Parts"/> produced.</param>
     /// <param name="execution">The execution's output.</param>
     /// <param name="command">The executed command.</param>
-    /// <param name="isNumbered">Whether the write has a session, which then keeps the result.</param>
+    /// <param name="isNumbered">Whether the write has a session.</param>
     /// <param name="payloadBytesMax">The maximum size of an entry's payload.</param>
     internal EffectsEncoder(
         ExecutionId id,
@@ -42,7 +42,7 @@ internal readonly struct EffectsEncoder
         int payloadBytesMax
     )
     {
-        bool isWhole = isNumbered && execution.Result.Length <= ResultBytesMax;
+        bool isWhole = execution.Result.Length <= ResultBytesMax;
         _effects = execution.Effects;
         _result = isWhole ? execution.Result : execution.BriefResult;
         _command = execution.OmitsCommand ? default : command;

@@ -3,7 +3,7 @@ namespace Graft;
 /// <summary>The output of one execution. The executor never changes the bytes afterwards.</summary>
 /// <param name="Result">The result, which the caller receives only after the entry has been applied.</param>
 /// <param name="BriefResult">
-/// A few hundred bytes at most, which the entry carries instead of a result that no session will keep.
+/// A few hundred bytes at most, which the entry carries instead of a result that is too large for the log.
 /// </param>
 /// <param name="Effects">The effects, or their final piece if <see cref="Parts"/> is set.</param>
 internal readonly record struct Execution(

@@ -7,7 +7,13 @@ namespace Graft;
 /// A write is decided when the entry at the write's index is applied. If that entry has the write's term, the entry is
 /// this command; otherwise the command will never be applied. This rule prevents bug I07 (docs/internals/museum.md).
 /// </remarks>
-internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIntake intake, GroupMeters meters)
+internal sealed class AppendedWrites(
+    RaftCore core,
+    ApplyPipeline apply,
+    WriteIntake intake,
+    GroupMeters meters,
+    bool retainsAll
+)
 {
     // Writes appended by this node and not yet decided, in log order.
     private readonly Queue<PendingWrite> _undecided = new();
@@ -15,6 +21,12 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
     // Undecided writes from this node's earlier terms as leader. Unordered, because a new term may append at lower
     // indexes again.
     private readonly List<PendingWrite> _orphans = [];
+
+    // The results that arrived after their callers had stopped waiting. Separate, so that load doesn't evict them.
+    private readonly RetainedResults _undelivered = new();
+
+    // The results of all recent commands whose entries don't carry them, whichever node appended them.
+    private readonly RetainedResults? _recent = retainsAll ? new() : null;
 
     internal int Count => _undecided.Count + _orphans.Count;
 
@@ -35,6 +47,9 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
         _undecided.Enqueue(write);
         Bytes += write.EntryBytes;
     }
+
+    /// <summary>Returns the result of an applied entry, if it is still in memory.</summary>
+    internal ResolvedWrite? FindResult(EntryId entry) => _undelivered.Find(entry) ?? _recent?.Find(entry);
 
     internal PendingWrite[] TakeVoided()
     {
@@ -80,6 +95,11 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
     {
         foreach (EntryOutcome outcome in work.Outcomes)
         {
+            if (_recent is not null && outcome.Fate != EffectsFate.Applied && !outcome.Answer.IsEmpty)
+            {
+                _recent.Add(outcome.Entry, new WriteResult(outcome.Index, outcome.Answer));
+            }
+
             while (_undecided.TryPeek(out PendingWrite? write) && write.Entry.Index <= outcome.Entry.Index)
             {
                 Dequeue();
@@ -146,7 +166,13 @@ internal sealed class AppendedWrites(RaftCore core, ApplyPipeline apply, WriteIn
         {
             // An entry with effects may carry only a summary of the result.
             bool isExecuted = outcome.Fate == EffectsFate.Applied && write.Entry == outcome.Entry;
-            intake.Complete(write, new WriteResult(outcome.Index, isExecuted ? write.Result : outcome.Answer));
+            var result = new WriteResult(outcome.Index, isExecuted ? write.Result : outcome.Answer);
+            if (write.IsEnded && write.Options.Session == 0)
+            {
+                _undelivered.Add(outcome.Entry, result);
+            }
+
+            intake.Complete(write, result);
         }
         else
         {

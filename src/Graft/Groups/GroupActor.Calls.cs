@@ -135,7 +135,7 @@ internal sealed partial class GroupActor
     internal void OnForwarded(PendingWrite write) => _intake.Drop(write);
 
     /// <inheritdoc cref="WriteResolver.ResolveAsync"/>
-    internal ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout) =>
+    internal ValueTask<ResolvedWrite> ResolveAsync(WriteId write, TimeSpan timeout) =>
         _resolver.ResolveAsync(write, timeout);
 
     /// <summary>Proposes that all nodes skip the entry at which this group is halted.</summary>

@@ -164,17 +164,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             Meters,
             _inbox
         );
-        _resolver = new WriteResolver(
-            services,
-            settings,
-            _core,
-            _intake,
-            _reads,
-            _poison.Skipped,
-            applier,
-            _view,
-            _inbox
-        );
+        _resolver = new WriteResolver(path, _reads, _view);
         _announcer = new GroupAnnouncer(services, Id, _core, _apply, _reads, _view, _inbox);
         _quiescence = new GroupQuiescence(services, _core, _inbox, ElectionTimeout);
     }

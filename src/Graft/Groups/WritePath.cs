@@ -23,7 +23,8 @@ internal sealed record WritePath(
     GroupMeters Meters
 )
 {
-    internal AppendedWrites Appended { get; } = new(Core, Apply, Intake, Meters);
+    internal AppendedWrites Appended { get; } =
+        new(Core, Apply, Intake, Meters, retainsAll: Applier.Executing is not null);
 
     internal ProposalValidator Validator { get; } =
         new(

@@ -3,18 +3,10 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>Resolves the outcome of a write that received no response.</summary>
-internal sealed class WriteResolver(
-    GroupServices services,
-    GroupSettings settings,
-    RaftCore core,
-    WriteIntake writes,
-    GroupReads reads,
-    SkippedEntrySet skipped,
-    Applier applier,
-    PublishedView view,
-    GroupInbox inbox
-)
+internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedView view)
 {
+    private static readonly TimeSpan DiskPause = TimeSpan.FromMilliseconds(10);
+
     /// <summary>Determines the outcome of a write by sequence number or by log position.</summary>
     /// <remarks>
     /// A sequence number is fenced: a write that wasn't applied before the fence entry will never be applied. A log
@@ -22,12 +14,16 @@ internal sealed class WriteResolver(
     /// that leader's log can no longer be committed, because a node that still has the entry cannot win an election
     /// against that commit (thesis §3.6.3).
     /// </remarks>
-    internal async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout)
+    internal async ValueTask<ResolvedWrite> ResolveAsync(WriteId write, TimeSpan timeout)
     {
-        TimeSpan allowed = timeout > TimeSpan.Zero ? timeout : settings.DefaultTimeout;
+        TimeSpan allowed = timeout > TimeSpan.Zero ? timeout : path.Settings.DefaultTimeout;
         try
         {
             return write.Session != 0 ? await FenceAsync(write, allowed) : await LookUpAsync(write, allowed);
+        }
+        catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired)
+        {
+            throw UnknownOutcomeException.OfExpiredSession(write);
         }
         catch (GraftException other) when (!IsVerdict(other, write))
         {
@@ -69,7 +65,7 @@ internal sealed class WriteResolver(
         };
     }
 
-    private ValueTask<WriteResult> FenceAsync(WriteId write, TimeSpan allowed)
+    private async ValueTask<ResolvedWrite> FenceAsync(WriteId write, TimeSpan allowed)
     {
         var fence = new WriteOptions
         {
@@ -77,10 +73,11 @@ internal sealed class WriteResolver(
             Sequence = write.Sequence,
             Timeout = allowed,
         };
-        return writes.WriteAsync(WriteForm.Fence, default, fence, CancellationToken.None);
+        WriteResult result = await path.Intake.WriteAsync(WriteForm.Fence, default, fence, CancellationToken.None);
+        return ResolvedWrite.Of(result.Index, result.Answer);
     }
 
-    private async ValueTask<WriteResult> LookUpAsync(WriteId write, TimeSpan allowed)
+    private async ValueTask<ResolvedWrite> LookUpAsync(WriteId write, TimeSpan allowed)
     {
         if (write.Entry == EntryId.Zero)
         {
@@ -90,7 +87,12 @@ internal sealed class WriteResolver(
             );
         }
 
-        Instant deadline = services.Clock.Now + allowed;
+        if (view.Now.IsWitness)
+        {
+            throw new UnknownOutcomeException("This node is a witness and has no results. Ask another node.", write);
+        }
+
+        Instant deadline = path.Services.Clock.Now + allowed;
         await reads.ReadAsync(ReadConsistency.Linearizable, query: null, allowed, CancellationToken.None);
         while (true)
         {
@@ -100,7 +102,8 @@ internal sealed class WriteResolver(
             bool? isCommitted = await FindAsync(write.Entry);
             if (isCommitted == true && isApplied)
             {
-                return ResolveApplied(write);
+                ThrowIfVoid(write);
+                return await FindResultAsync(write, deadline);
             }
 
             if (isCommitted == false)
@@ -111,7 +114,7 @@ internal sealed class WriteResolver(
                 );
             }
 
-            TimeSpan left = deadline - services.Clock.Now;
+            TimeSpan left = deadline - path.Services.Clock.Now;
             if (left <= TimeSpan.Zero)
             {
                 string state = isCommitted == true ? "committed but not yet applied" : "not yet committed or replaced";
@@ -130,25 +133,52 @@ internal sealed class WriteResolver(
     }
 
     // A committed entry has taken effect unless the entry was void.
-    private WriteResult ResolveApplied(in WriteId write) =>
-        (Planted.VoidTakenForDone ? false : applier.State.Executions.Voids.IsVoid(write.Entry.Index)) switch
+    private void ThrowIfVoid(in WriteId write)
+    {
+        bool isVoid = path.Applier.State.Executions.Voids.IsVoid(write.Entry.Index)
+            ?? throw new UnknownOutcomeException(
+                $"Entry {write.Entry} was committed, but is too old for this node to tell whether it was applied.",
+                write
+            );
+        if (isVoid && !Planted.VoidTakenForDone)
         {
-            false => new WriteResult(write.Entry.Index, default),
-            true => throw new RejectedException(
+            throw new RejectedException(
                 RejectReason.Superseded,
                 $"Entry {write.Entry} was committed but not applied, because the leader had prepared it for a "
                     + "different state."
-            ),
-            null => throw new UnknownOutcomeException(
-                $"Entry {write.Entry} was committed, but is too old for this node to tell whether it was applied.",
-                write
-            ),
-        };
+            );
+        }
+    }
+
+    private async Task<ResolvedWrite> FindResultAsync(WriteId write, Instant deadline)
+    {
+        ResolvedWrite? retained = await path.Inbox.InvokeAsync<ResolvedWrite?>(
+            (done, _) => done.SetResult(path.Appended.FindResult(write.Entry))
+        );
+        if (retained is not null || path.Applier.Executing is null)
+        {
+            return retained ?? new ResolvedWrite(write.Entry.Index);
+        }
+
+        // A node may apply a committed entry before that entry is on its own disk.
+        while (view.Readable < write.Entry.Index)
+        {
+            if (path.Services.Clock.Now >= deadline)
+            {
+                throw new UnknownOutcomeException($"Entry {write.Entry} is not yet on this node's disk.", write);
+            }
+
+            await Task.Delay(DiskPause, path.Services.Clock.Time, CancellationToken.None);
+        }
+
+        return await LoggedResults.ReadAsync(path.Log.Reader, write.Entry.Index);
+    }
 
     private Task<bool?> FindAsync(EntryId entry) =>
-        inbox.InvokeAsync<bool?>(
+        path.Inbox.InvokeAsync<bool?>(
             (done, _) =>
             {
+                (RaftCore core, SkippedEntrySet skipped) = (path.Core, path.Poison.Skipped);
                 if (IndexGap.Holds(skipped, entry.Index))
                 {
                     done.SetException(
@@ -177,12 +207,17 @@ internal sealed class WriteResolver(
                 {
                     done.SetResult(core.Log.Contains(entry));
                 }
+                else if (path.Appended.FindResult(entry) is not null)
+                {
+                    done.SetResult(true);
+                }
                 else
                 {
                     done.SetException(
                         new UnknownOutcomeException(
                             $"The log of this node has been compacted up to {core.Log.Base}, so the entry at index "
-                                + $"{entry.Index} can no longer be looked up.",
+                                + $"{entry.Index} can no longer be looked up. Ask the node that received the "
+                                + "write, or check the data before you retry.",
                             new WriteId(entry, 0, 0)
                         )
                     );

@@ -410,10 +410,7 @@ public sealed partial class GraftGroup
     /// leader of a later term has committed an entry from that term (thesis §3.6.3). Retrying this call is safe.
     /// </remarks>
     /// <param name="timeout">The timeout, or zero for the default.</param>
-    /// <returns>
-    /// The write's result, if it took effect. The payload is empty if the write had no sequence number, because the log
-    /// stores only the command.
-    /// </returns>
+    /// <returns>The write's result. If the write had no sequence number, the payload may be lost (empty).</returns>
     /// <exception cref="RejectedException">The write did not take effect and never will.</exception>
     /// <exception cref="UnknownOutcomeException">
     /// The outcome could not be determined in time, or can never be determined because the entry was compacted or the
@@ -423,8 +420,11 @@ public sealed partial class GraftGroup
     /// The session has expired, so the outcome can never be determined. If another node is the leader, this is reported
     /// as an <see cref="UnknownOutcomeException"/>.
     /// </exception>
-    public ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default) =>
-        _actor.ResolveAsync(write, timeout);
+    public async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default) =>
+        (await LookUpAsync(write, timeout)).ToWriteResult();
+
+    /// <summary>Like <see cref="ResolveAsync"/>, but distinguishes a lost result from an empty one.</summary>
+    internal ValueTask<ResolvedWrite> LookUpAsync(WriteId id, TimeSpan timeout) => _actor.ResolveAsync(id, timeout);
 
     /// <summary>
     /// Opens a session. A write with a sequence number in the session takes effect at most once, however often it is

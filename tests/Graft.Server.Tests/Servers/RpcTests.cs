@@ -41,6 +41,33 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
     }
 
     [Fact]
+    public async Task Resolve_returns_the_response_of_the_write_only_to_a_user_who_may_see_it()
+    {
+        await cluster.SetAsync("writer", "read", "write");
+        await cluster.SetAsync("other", "write");
+        using GraftGrpcClient writer = ClientOf("writer");
+        using GraftGrpcClient other = ClientOf("other");
+        var write = new WriteId(
+            default,
+            await cluster.First.Server.Node.Group().OpenSessionAsync(TimeSpan.FromHours(1)),
+            1
+        );
+        string original = await cluster.First.Client.AskAsync(
+            HttpMethod.Post,
+            "/db/execute",
+            """["DELETE FROM missing"]""",
+            headers: [SecuredServer.Basic("writer"), ("Idempotency-Key", $"{write.Session}/1")]
+        );
+
+        WriteResult resolved = await writer.ResolveAsync(write, cancellation: Bound);
+
+        Assert.Equal(original, $"200 {Encoding.UTF8.GetString(resolved.Answer.Span)}");
+        await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+            await other.ResolveAsync(write, cancellation: Bound)
+        );
+    }
+
+    [Fact]
     public async Task Permissions_are_the_same_as_for_other_protocols()
     {
         await cluster.SetAsync("reader", "read");

@@ -850,7 +850,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         );
 
         string outcome = await server.Client.GetAsync($"/api/v1/outcome?session={session}&sequence=1");
-        Assert.StartsWith("""200 {"outcome":"applied","index":""", outcome, StringComparison.Ordinal);
+        Assert.StartsWith("""200 {"outcome":"failed","index":""", outcome, StringComparison.Ordinal);
         Assert.Contains("the write was executed, but failed: UNIQUE", outcome, StringComparison.Ordinal);
     }
 

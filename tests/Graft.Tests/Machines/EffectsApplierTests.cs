@@ -20,10 +20,10 @@ public sealed class EffectsApplierTests
             await toy.ApplyAsync(log);
 
             var at = new AppliedAt(new LogIndex(entry), DateTimeOffset.UnixEpoch.AddTicks((long)entry), 100 + entry);
-            Assert.Equal((EffectsLog.Id(7), at, "brief", "add b"), seen);
+            Assert.Equal((EffectsLog.Id(7), at, "result", "add b"), seen);
             Assert.Equal(("a,b", EffectsLog.Id(7)), (toy.Machine.Text, toy.Harness.Position!.Value.LastExecution));
             Assert.Equal(
-                (EffectsFate.Applied, RejectReason.None, 0),
+                (EffectsFate.Applied, RejectReason.None, "result".Length),
                 (toy[entry].Fate, toy[entry].Refusal, toy[entry].Answer.Length)
             );
         });

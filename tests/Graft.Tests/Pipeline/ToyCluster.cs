@@ -35,10 +35,15 @@ internal sealed class ToyCluster
 
     internal ToyExecutingMachine this[string name] => _machines[name];
 
-    internal static void Play(Func<ToyCluster, Task> story, bool isSwitched = true) =>
+    internal static void Play(
+        Func<ToyCluster, Task> story,
+        bool isSwitched = true,
+        Action<MemoryCluster>? prepare = null
+    ) =>
         MemoryCluster.Play(async nodes =>
         {
             var cluster = new ToyCluster(nodes);
+            prepare?.Invoke(nodes);
             await nodes.StartThreeAsync();
             if (isSwitched)
             {
