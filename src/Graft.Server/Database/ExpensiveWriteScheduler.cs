@@ -7,8 +7,8 @@ namespace Graft.Server;
 
 /// <summary>
 /// Admits expensive writes to the log one at a time. A write is expensive if its step budget exceeds the default, or if
-/// the same statements took many steps on their last run. While an expensive write runs, no node applies anything else.
-/// The commit of a transaction that took few steps is an ordinary write, whatever its budget.
+/// the same statements took many steps on their last run. While an expensive write runs, all other writes wait. The
+/// commit of a transaction that took few steps is an ordinary write, whatever its budget.
 /// </summary>
 /// <remarks>
 /// Clients, forwarding nodes and this node's own HTTP API are queued fairly. If ordinary writes are also arriving, the

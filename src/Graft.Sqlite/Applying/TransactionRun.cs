@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// An interactive transaction on this node. The calls run on a private copy of the database and are recorded with the
-/// results that the client saw. <see cref="Command"/> creates the command that replays them on every node.
+/// results that the client saw. <see cref="Command"/> creates the command that replays them at commit.
 /// </summary>
 /// <remarks>Use from one thread at a time. The thread may differ between calls.</remarks>
 /// <param name="session">
