@@ -30,6 +30,23 @@ public sealed class InitUpdateTests : IDisposable
         Assert.NotEqual(certificate, Read("node.pem"), StringComparer.Ordinal);
     }
 
+    [Fact]
+    public async Task The_group_of_a_service_can_still_read_the_secret_after_a_renewal()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        const UnixFileMode Shared = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+        await InitAsync(0, "--secret", "--cert", "db1");
+        File.SetUnixFileMode(_directory.PathOf("secret"), Shared);
+
+        await InitAsync(0, "--cert", "db1");
+
+        Assert.Equal(Shared, File.GetUnixFileMode(_directory.PathOf("secret")));
+    }
+
     [Theory]
     [InlineData("cluster: [a", 2)]
     [InlineData("clutser: a", 2)]

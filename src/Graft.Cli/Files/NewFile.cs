@@ -76,13 +76,16 @@ internal static class NewFile
     /// <summary>
     /// Makes a file accessible only to the owner. Files copied to this machine are usually world-readable.
     /// </summary>
+    /// <param name="path">The file.</param>
+    /// <param name="allowsGroup">Whether to leave a file unchanged that only its owner and its group can read.</param>
     /// <returns>Whether other users had access to the file.</returns>
     /// <exception cref="FailureException">
     /// The permissions can't be changed, for example because another user owns the file.
     /// </exception>
-    internal static bool RestrictToOwner(string path)
+    internal static bool RestrictToOwner(string path, bool allowsGroup)
     {
-        if (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & ~OwnerOnly) == 0)
+        UnixFileMode allowed = allowsGroup ? OwnerOnly | UnixFileMode.GroupRead : OwnerOnly;
+        if (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & ~allowed) == 0)
         {
             return false;
         }

@@ -131,7 +131,9 @@ internal static class InitVerb
                     .Where(File.Exists)
             )
             {
-                if (NewFile.RestrictToOwner(kept))
+                // A service that reads the secret through its group must still start after a renewal.
+                bool isRenewal = existing is not null && !run.Typed.GetValue(secret);
+                if (NewFile.RestrictToOwner(kept, allowsGroup: isRenewal && Path.GetFileName(kept) == SecretName))
                 {
                     run.Inform($"{kept} was readable by other users; access is now restricted to the owner");
                 }
