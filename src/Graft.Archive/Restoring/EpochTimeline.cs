@@ -61,7 +61,7 @@ internal sealed class EpochTimeline
     internal Epoch[] InUseAt(DateTimeOffset time) =>
         [
             .. _periods
-                .Where(each => each.From <= time && (time <= each.Until || IsLast(each)))
+                .Where(each => each.From <= time && (time <= each.Until || MayContinue(each)))
                 .Select(static each => each.Epoch),
         ];
 
@@ -69,14 +69,10 @@ internal sealed class EpochTimeline
     internal Epoch? LastBefore(DateTimeOffset time) =>
         _periods.Where(each => each.Until < time).MaxBy(static each => each.Until)?.Epoch;
 
-    /// <summary>Whether an independent recovery of the same cluster may have been used after an epoch.</summary>
-    internal bool HasLaterSibling(Epoch epoch) =>
+    /// <summary>Whether the original cluster, or another recovery of it, may have been used after an epoch.</summary>
+    internal bool MayBeAbandoned(Epoch epoch) =>
         Array.Find(_periods, each => each.Epoch == epoch) is { } own
-        && Array.Exists(_periods, other =>
-            other.Epoch != epoch
-            && other.Epoch.Number == epoch.Number
-            && (other.From is null || !(other.Until < own.Until))
-        );
+        && (HasLaterSibling(own) || Array.Exists(_periods, other => Outlasts(other, own)));
 
     /// <summary>Returns the time of an epoch's restore point, given the time of its last write.</summary>
     /// <returns>Null if either that time or the start of the epoch is unknown.</returns>
@@ -121,8 +117,25 @@ internal sealed class EpochTimeline
         listing.Histories.Where(each => each.Epoch.Number < epoch.Number).Max(static each => each.Known?.Last)
         ?? default;
 
-    private bool IsLast(EpochPeriod period) =>
-        period.Epoch.Number == _periods[0].Epoch.Number && !HasLaterSibling(period.Epoch);
+    // The lost majority may have come back, or the recovery may have been a rehearsal on a copy of a node.
+    private static bool Outlasts(EpochPeriod earlier, EpochPeriod recovered) =>
+        recovered.Epoch.Number > Math.Max(1, earlier.Epoch.Number)
+        && earlier.Until > recovered.From
+        && earlier.Until > recovered.Until;
+
+    private bool HasLaterSibling(EpochPeriod own) =>
+        Array.Exists(_periods, other =>
+            other.Epoch != own.Epoch
+            && other.Epoch.Number == own.Epoch.Number
+            && (other.From is null || !(other.Until < own.Until))
+        );
+
+    private bool MayContinue(EpochPeriod period) =>
+        period.Epoch.Number == _periods[0].Epoch.Number
+            ? !HasLaterSibling(period)
+            : Array.TrueForAll(_periods, other =>
+                other.Epoch.Number < _periods[0].Epoch.Number || Outlasts(period, other)
+            );
 }
 
 /// <summary>The period in which an epoch is known to have been in use.</summary>

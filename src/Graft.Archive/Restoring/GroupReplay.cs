@@ -179,9 +179,10 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     internal async Task AdvanceAsync(LogIndex last, CancellationToken cancellation)
     {
         _listed = await source.ReadAsync(cancellation);
-        if (_listed.Histories is [{ Known: { } known }, ..] && known.Last > Applied.Index)
+        if (_listed.Histories is [{ Known: { } known } newest, ..] && known.Last > Applied.Index)
         {
-            await GoToAsync(RestorePoint.After(known.Last < last ? known.Last : last), cancellation);
+            RestorePoint goal = RestorePoint.After(known.Last < last ? known.Last : last);
+            await GoToAsync(goal with { Epoch = newest.Epoch }, cancellation);
         }
     }
 

@@ -110,16 +110,13 @@ internal sealed class RestorePlanner(
 
         if (restorePoint.Last is not { } last)
         {
-            // Only the newest epoch determines the end, so a verifier needn't list the earlier ones.
-            return _timeline.HasLaterSibling(_listed[0].Epoch) ? throw Undecided(usable, fallback: null) : _listed[0];
+            return _timeline.MayBeAbandoned(_listed[0].Epoch) ? throw Undecided(usable, fallback: null) : _listed[0];
         }
 
         GroupHistory[] containing = Array.FindAll(_listed, each => each.Known!.Value.Contains(last));
         if (containing.Length > 0)
         {
-            return containing.Length > 1 && restorePoint.MustBeUnique
-                ? throw Undecided(usable, fallback: null)
-                : containing[0];
+            return containing.Length > 1 ? throw Undecided(usable, fallback: null) : containing[0];
         }
 
         GroupHistory? preceding = Array.Find(_listed, each => each.Known?.Last < last);

@@ -15,9 +15,6 @@ internal readonly record struct RestorePoint(LogIndex? Last, DateTimeOffset? Tim
     /// <summary>The epoch that the point belongs to, or null if the restore must find that epoch.</summary>
     internal Epoch? Epoch { get; init; }
 
-    /// <summary>Whether to fail if several epochs contain <see cref="Last"/>, instead of using the newest.</summary>
-    internal bool MustBeUnique { get; init; }
-
     /// <summary>The state just before an entry took effect.</summary>
     internal static RestorePoint Before(LogIndex entry) => After(entry.Previous);
 

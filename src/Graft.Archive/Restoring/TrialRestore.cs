@@ -28,7 +28,7 @@ internal static class TrialRestore
         StateReport? report = history is null ? null : await FindReportAsync(source, history, cancellation);
         if (report is not null)
         {
-            await replay.GoToAsync(RestorePoint.After(report.Entry), cancellation);
+            await replay.GoToAsync(RestorePoint.After(report.Entry) with { Epoch = history!.Epoch }, cancellation);
             if (await replay.DigestAsync(cancellation) != report.Digest)
             {
                 throw new StateMismatchException(report);
@@ -52,6 +52,7 @@ internal static class TrialRestore
         }
 
         ArchivedBase? begin = history.Bases.LastOrDefault(each => each.Last <= newest.Last);
+        source = source with { Epoch = history.Epoch };
         using var scan = new LogScan(source, begin?.Name.Time ?? DateTimeOffset.MinValue);
         StateReport? report = await StateReport.FindLastAsync(scan, begin?.Last ?? default, cancellation);
         return report?.Entry <= newest.Last ? report : null;

@@ -28,7 +28,7 @@ internal static class RestorePointText
         (EntryNumber.Read(run.Typed.GetValue(before), before.Name), run.Typed.GetValue(at)) switch
         {
             ({ }, { }) => throw Failure.Usage($"{before.Name} and {at.Name} can't be used together"),
-            ({ } entry, null) => RestorePoint.Before(entry) with { MustBeUnique = true },
+            ({ } entry, null) => RestorePoint.Before(entry),
             (null, { } time) => RestorePoint.At(ReadTime(run, time, at.Name)),
             _ => RestorePoint.Newest,
         };
@@ -150,7 +150,7 @@ internal static class RestorePointText
             ],
             Hints =
             [
-                .. missing.Epochs.Select(static each => $"add --epoch {each.Epoch}"),
+                .. missing.Epochs.Select(static each => $"graft restore ... --epoch {each.Epoch}"),
                 $"graft archive {ShellWord.Of(archive.Url)} -o wide",
             ],
         };

@@ -54,6 +54,19 @@ public sealed class EpochRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_recovery_is_not_the_latest_state_if_the_original_cluster_was_used_after_it()
+    {
+        Write(Epoch.First, 1, 10, 20, 50);
+        Recover(Second, 1000, lastWrite: 10);
+        Assert.Equal(Second, await PlanAsync(RestorePoint.Newest));
+
+        AddHeartbeat(Second, 1000, 30);
+
+        Assert.Equal("1 1 - - - -", await EpochsUntilAsync(60));
+        Assert.Equal(2, (await RefuseAsync(RestorePoint.Newest)).Epochs.Count);
+    }
+
+    [Fact]
     public async Task Entries_that_a_recovery_without_a_gap_archived_again_do_not_date_its_epoch()
     {
         Write(Epoch.First, 1, 10, 20, 30);
@@ -70,7 +83,7 @@ public sealed class EpochRestoreTests : IDisposable
         Write(Second, 1001, 30);
         Recover(repeated, 1000, lastWrite: 20);
         Write(repeated, 1001, 50);
-        RestorePoint entry = RestorePoint.After(new(1001)) with { MustBeUnique = true };
+        RestorePoint entry = RestorePoint.After(new(1001));
 
         Assert.Equal(repeated, await PlanAsync(At(60)));
         Assert.Equal(repeated, await PlanAsync(entry with { Epoch = repeated }));

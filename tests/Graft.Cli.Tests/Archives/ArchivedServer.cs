@@ -15,7 +15,6 @@ internal sealed class ArchivedServer : IAsyncDisposable
     private readonly string _directory;
     private readonly FolderStore _store;
     private EntryMark _before;
-    private DateTimeOffset _time;
 
     private ArchivedServer(string directory, GraftServer server)
     {
@@ -34,6 +33,9 @@ internal sealed class ArchivedServer : IAsyncDisposable
 
     /// <summary>The last entry that was archived.</summary>
     internal LogIndex Last { get; private set; }
+
+    /// <summary>The time of the last write that was archived.</summary>
+    internal DateTimeOffset Time { get; private set; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -124,7 +126,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
             ArchiveKeys.None,
             new LogPart(GraftNode.DefaultGroup, Epoch.First, _before, entries)
         );
-        (Last, _before, _time) = (name.Last, EntryMark.Of(entries[^1]), name.Time);
+        (Last, _before, Time) = (name.Last, EntryMark.Of(entries[^1]), name.Time);
         if (isKept)
         {
             await _store.PutAsync(name.ToString(), content, Token);
@@ -134,17 +136,18 @@ internal sealed class ArchivedServer : IAsyncDisposable
     /// <summary>Archives a heartbeat that is dated some time after the last sealed write.</summary>
     internal async Task KeepHeartbeatAsync(TimeSpan later)
     {
-        var name = new HeartbeatName(Cluster, GraftNode.DefaultGroup, Epoch.First, _time + later, Last);
+        var name = new HeartbeatName(Cluster, GraftNode.DefaultGroup, Epoch.First, Time + later, Last);
         using var writer = new ObjectWriter(name, ArchiveKeys.None);
         await _store.PutAsync(name.ToString(), writer.Complete(), Token);
     }
 
     /// <summary>Archives a corrupt tail that is dated some time after the last sealed write.</summary>
     internal Task KeepCorruptTailAsync(TimeSpan later) =>
-        _store.PutAsync($"{new TailName(Cluster, _time + later, new(1), 1)}", new byte[1], Token);
+        _store.PutAsync($"{new TailName(Cluster, Time + later, new(1), 1)}", new byte[1], Token);
 
     /// <summary>Takes a snapshot of the sealed state, and archives it as a base backup.</summary>
-    internal async Task KeepBaseAsync()
+    /// <returns>The last entry in the snapshot.</returns>
+    internal async Task<LogIndex> KeepBaseAsync(Epoch? epoch = null)
     {
         EntryId last = await Group.TakeSnapshotAsync();
         string folder = PathOf($"node/snapshots/{GraftNode.DefaultGroup.Value:x16}");
@@ -152,11 +155,13 @@ internal sealed class ArchivedServer : IAsyncDisposable
             new FileDisk(folder),
             $"{last.Index.Value:x16}-{last.Term.Value:x16}.snap"
         );
-        var name = BaseName.Create(Cluster, GraftNode.DefaultGroup, Epoch.First, last, _time);
+        var name = BaseName.Create(Cluster, GraftNode.DefaultGroup, epoch ?? Epoch.First, last, Time);
         var upload = new BaseUpload(_store, name, ArchiveKeys.None, snapshot);
         while (!upload.IsComplete)
         {
             await upload.SendNextAsync(Token);
         }
+
+        return last.Index;
     }
 }
