@@ -159,7 +159,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     )
     {
         SqlAnswer answer = await Connection.ExecuteAsync(
-            [SqlStatement.FromUtf8(CopiedColumns.Requote(request.Text.Sql.GetValueOrDefault()))],
+            [SqlStatement.FromUtf8(request.Text.Sql.GetValueOrDefault())],
             cancellation
         );
         if (answer.FirstFailure is { } failure)

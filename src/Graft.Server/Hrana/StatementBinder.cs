@@ -29,7 +29,7 @@ internal static class StatementBinder
         }
 
         return SqlStatement.FromUtf8(
-            CopiedColumns.Requote(sql),
+            sql,
             scan.ParameterCount + statement.Positional.Count + statement.Named.Count > 0 ? Bind(statement, scan) : null
         );
     }

@@ -106,6 +106,7 @@ internal sealed class SqlConnection : ISqlConnection
             yield break;
         }
 
+        statement = (await RequoteAsync([statement], cancellation))[0];
         bool isAlone = IsAutocommit;
         IAsyncEnumerable<SqlAnswer> pieces = isAlone
             ? _singles.StreamAsync(statement, _pragmas.Statements, cancellation)
@@ -136,6 +137,14 @@ internal sealed class SqlConnection : ISqlConnection
     private static bool MustRunAlone(SqlStatement statement) =>
         FirstWord.Of(statement.Sql).Equals("PRAGMA", StringComparison.OrdinalIgnoreCase)
         || TransactionStatement.Read(statement.Sql) is not null;
+
+    private ValueTask<IReadOnlyList<SqlStatement>> RequoteAsync(
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    ) =>
+        CopiedColumns.RequoteAsync(statements, query =>
+            _database.DescribeAsync(query, _caller.UserOfReads, _asker, default, cancellation)
+        );
 
     // Counts the statements to send in one request. Inside a transaction, that is every statement up to the next pragma
     // or transaction control statement, which saves round trips. Outside a transaction, only statements that must take
@@ -208,6 +217,7 @@ internal sealed class SqlConnection : ISqlConnection
             return new SqlAnswer([unknown], 0, null);
         }
 
+        statements = await RequoteAsync(statements, cancellation);
         SqlAnswer answer;
         if (IsAutocommit)
         {

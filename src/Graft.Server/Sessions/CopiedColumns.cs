@@ -1,4 +1,4 @@
-using System.Buffers;
+using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Server;
@@ -13,73 +13,124 @@ namespace Graft.Server;
 internal sealed class CopiedColumns
 {
     // Limits the memory for tokens. A longer statement consists of literal values, and isn't a copy.
-    private const int StatementBytesMax = 1 << 20;
+    private const int StatementLengthMax = 1 << 20;
 
     private readonly ReadOnlyMemory<byte> _sql;
     private readonly SqlTokens _tokens = new(isExact: true);
     private readonly SortedSet<int> _columns = [];
 
-    private CopiedColumns(ReadOnlyMemory<byte> statement)
+    // The position of the name of the table that the statement creates or fills, or zero if there is none.
+    private readonly int _table;
+
+    private CopiedColumns(string statement)
     {
-        _sql = statement;
-        _tokens.Read(statement.Span);
+        _sql = Encoding.UTF8.GetBytes(statement);
+        _tokens.Read(_sql.Span);
+        int at = 0;
+        if (Is(0, "CREATE"u8))
+        {
+            at = Is(1, "TEMP"u8) || Is(1, "TEMPORARY"u8) ? 2 : 1;
+            at = Is(at, "TABLE"u8) ? at + (Is(at + 1, "IF"u8) ? 3 : 0) : 0;
+        }
+        else if (Is(0, "INSERT"u8) || Is(0, "REPLACE"u8) || Is(0, "WITH"u8))
+        {
+            at = Level(0).FirstOrDefault(each => Is(each, "INTO"u8));
+        }
+
+        int name = at + (Is(at + 2, "."u8) ? 3 : 1);
+        _table = at > 0 && name < _tokens.Count && IsName(name) ? name : 0;
     }
+
+    private int AfterTable => _table + (Is(_table + 1, "AS"u8) ? 3 : 1);
 
     /// <summary>
     /// Puts backticks around the columns that <c>INSERT … SELECT</c> and <c>CREATE TABLE … AS</c> copy.
     /// </summary>
-    /// <param name="sql">Any number of statements.</param>
-    internal static ReadOnlyMemory<byte> Requote(ReadOnlyMemory<byte> sql)
+    /// <param name="statements">The statements of one request, one per item.</param>
+    /// <param name="describe">Describes a query against the committed schema.</param>
+    internal static async ValueTask<IReadOnlyList<SqlStatement>> RequoteAsync(
+        IReadOnlyList<SqlStatement> statements,
+        Func<SqlStatement, ValueTask<SqlDescription>> describe
+    )
     {
-        if (!MayCopy(sql.Span))
+        if (!statements.Any(static each => MayCopy(each.Sql)))
         {
-            return sql;
+            return statements;
         }
 
-        var output = new ArrayBufferWriter<byte>();
-        int written = 0;
-        for (int at = 0; at < sql.Length; )
+        SqlStatement[] result = [.. statements];
+        Dictionary<string, string[]> tables = [];
+        foreach ((int at, SqlStatement statement) in statements.Index())
         {
-            ReadOnlyMemory<byte> statement = sql.Slice(at, StatementEnd.Find(sql.Span[at..], out _));
-            if (statement.Length <= StatementBytesMax && MayCopy(statement.Span))
+            if (
+                statement.Sql.Length > StatementLengthMax
+                || new CopiedColumns(statement.Sql) is not { _table: > 0 } copy
+            )
             {
-                foreach ((SqlToken token, string name) in new CopiedColumns(statement).Find())
-                {
-                    output.Write(sql.Span[written..(at + token.Start)]);
-
-                    // The space keeps an adjacent alias in backticks from becoming part of the name.
-                    written = at + token.Start + token.Length;
-                    string gap = sql.Span[written..] is [(byte)'`', ..] ? " " : "";
-                    output.Write(NameText.Bytes($"`{name.Replace("`", "``", StringComparison.Ordinal)}`{gap}"));
-                }
+                continue;
             }
 
-            at += statement.Length;
+            string table = copy.FoldedNameAt(copy._table);
+            if (copy.Is(0, "CREATE"u8))
+            {
+                tables[table] = copy.ReadNames(copy._table + 1);
+            }
+
+            copy.Find(tableColumns: []);
+            if (copy._columns.Count > 0 && !copy.Is(copy.AfterTable, "("u8))
+            {
+                if (!tables.TryGetValue(table, out string[]? columns))
+                {
+                    SqlDescription description = await describe(new SqlStatement($"SELECT * FROM {Quote(table)}"));
+                    tables[table] = columns = [.. description.Columns.Select(static each => NameText.Fold(each.Name))];
+                }
+
+                copy.Find(columns);
+            }
+
+            result[at] = copy._columns.Count > 0 ? statement with { Sql = copy.Requote() } : statement;
         }
 
-        if (written == 0)
-        {
-            return sql;
-        }
-
-        output.Write(sql.Span[written..]);
-        return output.WrittenMemory;
+        return result;
     }
 
-    private static bool MayCopy(ReadOnlySpan<byte> sql) =>
-        sql.Contains((byte)'"')
-        && SqlText.Contains(sql, "select"u8)
-        && (SqlText.Contains(sql, "into"u8) || SqlText.Contains(sql, "table"u8));
+    private static bool MayCopy(string sql) =>
+        sql.Contains('"', StringComparison.Ordinal)
+        && sql.Contains("select", StringComparison.OrdinalIgnoreCase)
+        && (
+            sql.Contains("into", StringComparison.OrdinalIgnoreCase)
+            || sql.Contains("table", StringComparison.OrdinalIgnoreCase)
+        );
 
-    private IEnumerable<(SqlToken Token, string Name)> Find()
+    private static string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
+
+    private string Requote()
     {
-        if (Is(0, "CREATE"u8) && Is(Is(1, "TEMP"u8) || Is(1, "TEMPORARY"u8) ? 2 : 1, "TABLE"u8))
+        var output = new StringBuilder();
+        int written = 0;
+        foreach (int at in _columns)
+        {
+            SqlToken token = _tokens[at];
+            output.Append(Encoding.UTF8.GetString(_sql.Span[written..token.Start])).Append(Quote(NameAt(at)));
+            written = token.Start + token.Length;
+
+            // The space keeps an adjacent alias in backticks from becoming part of the name.
+            output.Append(_sql.Span[written..] is [(byte)'`', ..] ? " " : "");
+        }
+
+        return output.Append(Encoding.UTF8.GetString(_sql.Span[written..])).ToString();
+    }
+
+    private void Find(string[] tableColumns)
+    {
+        _columns.Clear();
+        if (Is(0, "CREATE"u8))
         {
             ReadQuery(0, targets: null);
         }
-        else if (!TryReadInsert())
+        else
         {
-            return [];
+            ReadQuery(AfterTable, Is(AfterTable, "("u8) ? ReadNames(AfterTable) : tableColumns);
         }
 
         // Subqueries that supply rows, and common table expressions without a column list.
@@ -90,26 +141,24 @@ internal sealed class CopiedColumns
                 ReadQuery(at + 2, targets: null);
             }
         }
-
-        return _columns.Select(at => (_tokens[at], NameAt(at)));
     }
 
-    private bool TryReadInsert()
-    {
-        int at = Level(0).FirstOrDefault(each => Is(each, "INTO"u8));
-        if (at == 0 || !(Is(0, "INSERT"u8) || Is(0, "REPLACE"u8) || Is(0, "WITH"u8)))
-        {
-            return false;
-        }
+    // Reads the names in a parenthesized list of columns or column definitions.
+    private string[] ReadNames(int open) =>
+        Is(open, "("u8)
+            ?
+            [
+                .. Level(open + 1)
+                    .Where(at => (at == open + 1 || Is(at - 1, ","u8)) && IsName(at) && !IsConstraint(at))
+                    .Select(FoldedNameAt),
+            ]
+            : [];
 
-        at += Is(at + 2, "."u8) ? 4 : 2;
-        at += Is(at, "AS"u8) ? 2 : 0;
-        ReadQuery(at, Is(at, "("u8) ? [.. Level(at + 1).Where(IsName).Select(FoldedNameAt)] : []);
-        return true;
-    }
+    private bool IsConstraint(int at) =>
+        Is(at, "CONSTRAINT"u8) || Is(at, "PRIMARY"u8) || Is(at, "FOREIGN"u8) || Is(at, "UNIQUE"u8) || Is(at, "CHECK"u8);
 
-    // The targets are the columns that receive the results: empty if the statement doesn't list them, and null if the
-    // first SELECT of the query names them.
+    // The targets are the columns that receive the results: empty if they are unknown, and null if the first SELECT of
+    // the query names them.
     private void ReadQuery(int start, string?[]? targets)
     {
         bool namesTargets = targets is null;
@@ -122,19 +171,25 @@ internal sealed class CopiedColumns
                 continue;
             }
 
+            // Generated columns and * shift the positions.
             bool[] fillsNamesake =
             [
                 .. results.Select(
                     (result, at) =>
-                        result.Quoted is { } quoted && FoldedNameAt(quoted) == targets.ElementAtOrDefault(at)
+                        result.Quoted is { } quoted
+                        && (
+                            targets.Length > results.Count
+                                ? targets.Contains(FoldedNameAt(quoted))
+                                : FoldedNameAt(quoted) == targets.ElementAtOrDefault(at)
+                        )
                 ),
             ];
 
-            // A rebuild may also rename a column, or rely on the order of the columns.
+            // A rebuild may also rename a column. Its new table is unknown, or still has the old columns, until the
+            // transaction commits.
             bool isCopy =
-                targets.Length == 0
-                    ? results.Count > 1
-                    : fillsNamesake.Contains(true) && results.TrueForAll(static result => result.IsPlain);
+                (!namesTargets && targets.Length < results.Count)
+                || (fillsNamesake.Contains(true) && results.TrueForAll(static result => result.IsPlain));
             foreach ((int at, ResultColumn result) in results.Index())
             {
                 // An expression without an alias is named after its text, which therefore must not change.
