@@ -77,6 +77,7 @@ public sealed class RunTests
     [InlineData(false, "a:1,b:1", "127.0.0.1:9", "--advertise", "b:1", "-c", "a:1,b:1")]
     [InlineData(false, "c:1", "[::]:9", "--advertise", "c:1", "-c", "a:1,b:1")]
     [InlineData(true, "a:1", "--advertise", "a:1")]
+    [InlineData(true, "a:1", "0.0.0.0:9", "--advertise", "a:1", "-c", "a:1")]
     [InlineData(true, Cluster, "0.0.0.0:4001", "-c", Cluster)]
     [InlineData(false, "127.0.0.1:1,127.0.0.1:2", "0.0.0.0:2", "-c", "127.0.0.1:1,127.0.0.1:2")]
     public void A_machine_is_identified_by_its_advertised_address(

@@ -47,6 +47,8 @@ public sealed class StartTests
     [InlineData(true, "b:1", "start", "0.0.0.0:1", "--advertise", "a:1", "-c", "a:1,b:1", "--bootstrap")]
     [InlineData(true, "b:1", "start", "0.0.0.0:1", "--advertise", "a:1", "-c", "a:1,b:1")]
     [InlineData(false, "a:1", "start", "0.0.0.0:1", "--advertise", "b:1", "-c", "a:1,b:1")]
+    [InlineData(false, "", "start", "0.0.0.0:1", "--advertise", "a:1", "-c", "a:1")]
+    [InlineData(false, "", "start", "0.0.0.0:1", "--advertise", "127.0.0.1:8080")]
     // The peer belongs to a separate cluster that the user also works with.
     [InlineData(true, "", "start", "a:1", "-c", "b:1", "--bootstrap")]
     // Used for services: the node never bootstraps, whatever peers are listed.

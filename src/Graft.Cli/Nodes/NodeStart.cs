@@ -54,8 +54,11 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     )
     {
         ImmutableArray<NodeAddress> others = seeds.RemoveAll(each => each == listen || each == advertised);
+
+        // Containers often list only their own advertised address, and wait for graft bootstrap or for a member to
+        // contact them. Each would otherwise create a cluster of its own.
         return mayBootstrap is null
-            ? (seeds[0] == listen || seeds[0] == advertised, others)
+            ? (seeds[0] == listen || (seeds[0] == advertised && !others.IsEmpty), others)
             // With --bootstrap, ignore a peer list that excludes this node. Such a list is assumed to refer to another
             // cluster that the user also works with.
             : (mayBootstrap.Value, mayBootstrap.Value && others.Length == seeds.Length ? [] : others);

@@ -152,6 +152,9 @@ internal static class RunVerb
             listen.IsAny && !run.Seeds.IsDefault ? OwnAddress.FindOnPort(run.Seeds.Addresses, listen.Port) : null
         );
         start.Server.ConfigureNode += node => node.ElectionTimeout = StartVerb.ReadElection(run) ?? DefaultElection;
+
+        // Here -c lists every machine, so a node that lists only itself is the whole cluster.
+        start.Server.Found |= !run.Seeds.IsDefault && start.Server.Join.Count == 0;
         NodeAddress[] machines = ReadMachines(run.Seeds, start.Server);
         ProgramOptions program = ReadProgram(run, command, machines, start.Server.DataDirectory!);
         CheckArchive(start.Server.Archive, program);
