@@ -1,23 +1,19 @@
 namespace Graft.Server;
 
-/// <summary>Rejects the <c>database</c> parameter wherever a request would reach some other database.</summary>
-internal static class DatabaseParameter
+/// <summary>Rejects the <c>database</c> parameter if it is unknown, or the request would reach another one.</summary>
+/// <param name="database">The database of requests without the parameter.</param>
+/// <param name="application">The data of a <c>graft run</c> application, or null for another kind of node.</param>
+internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData? application)
 {
-    /// <summary>Throws if the request names a database, unless its handler resolves the name.</summary>
-    /// <param name="exchange">The request.</param>
-    /// <param name="route">The request's route, or null if there is none, as for a WebSocket.</param>
-    /// <param name="hasApplication">Whether the node belongs to <c>graft run</c>.</param>
-    internal static void Validate(RequestContext exchange, Route? route, bool hasApplication)
+    /// <summary>Throws unless the route can serve the named database. The caller isn't authenticated yet.</summary>
+    internal async ValueTask ValidateAsync(RequestContext exchange, DatabaseSelection selects)
     {
-        if (
-            exchange.Parameters.Find("database") is not { } name
-            || (name == OwnDatabase.Name && route is { Selects: DatabaseSelection.ApplicationOrOwn })
-        )
+        if (exchange.Parameters.Find("database") is not { } name || (application is null && name == OwnDatabase.Name))
         {
             return;
         }
 
-        if (!hasApplication)
+        if (application is null)
         {
             throw new RequestRefusedException(
                 $"database '{name}' not found: this cluster has one database, and only the databases of a graft run "
@@ -25,18 +21,41 @@ internal static class DatabaseParameter
             );
         }
 
-        if (route is null or { Selects: DatabaseSelection.None })
-        {
-            throw new RequestRefusedException(
-                $"this endpoint can't select the database '{name}'; omit the database parameter, or read that "
-                    + "database with /db/query or /db/backup"
-            );
-        }
-
         // An open transaction always belongs to the node's own database.
-        if (TransactionApi.IsWithin(exchange))
+        bool isOwn = name == OwnDatabase.Name;
+        if (!isOwn && TransactionApi.IsWithin(exchange))
         {
             throw new RequestRefusedException(ApplicationRouter.WritesRefused) { IsReadOnly = true };
+        }
+
+        bool isServed = selects switch
+        {
+            DatabaseSelection.None => isOwn || Find(name) is not null,
+            DatabaseSelection.Own => isOwn,
+            DatabaseSelection.Default => await database.FindOtherGroupAsync(exchange.Timeout, exchange.Aborted) is null
+                ? isOwn
+                : Find(name) is { } path && path == Find(null),
+            _ => true,
+        };
+        if (!isServed)
+        {
+            throw new RequestRefusedException(
+                $"database '{name}' doesn't exist, or this endpoint can't select it; omit the database parameter, or "
+                    + "read that database with /db/query or /db/backup"
+            );
+        }
+    }
+
+    private string? Find(string? name)
+    {
+        try
+        {
+            return application is { Group: not null } ? application.Choose(name) : null;
+        }
+        catch (RequestRefusedException)
+        {
+            // The message lists the databases, which only an authenticated caller may see.
+            return null;
         }
     }
 }

@@ -17,6 +17,7 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly ApiServices _services;
     private readonly HttpLogins _logins;
     private readonly NodeNameTable _names;
+    private readonly DatabaseParameter _database;
     private readonly ConsolePage? _console;
 
     internal HttpApi(
@@ -35,6 +36,7 @@ internal sealed class HttpApi : IAsyncDisposable
         gate.CountStreams = () => _services.Changes.Streams;
         _routes = RouteTable.Create(_services, console, parts);
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
+        _database = new DatabaseParameter(database, parts.Application);
         _names = cluster.Names;
     }
 
@@ -113,7 +115,7 @@ internal sealed class HttpApi : IAsyncDisposable
         Route? found = Array.Find(_routes, route => route.Matches(path))
             ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
         bool isSocket = context.WebSockets.IsWebSocketRequest;
-        DatabaseParameter.Validate(exchange, isSocket ? null : found, _services.Cluster.HasApplication);
+        await _database.ValidateAsync(exchange, isSocket ? DatabaseSelection.Default : found?.Selects ?? default);
         if (isSocket)
         {
             // libSQL clients connect to the configured URL, so accept a WebSocket on any path.

@@ -15,7 +15,9 @@ internal static class RouteTable
         [
             .. RqliteRoutes(services, transactions, files),
             .. GraftRoutes(services, transactions, files),
-            .. new WebhooksApi(cluster, services.Database, services.Changes, TimeProvider.System).Routes,
+            .. new WebhooksApi(cluster, services.Database, services.Changes, TimeProvider.System).Routes.Select(
+                static route => route with { Selects = DatabaseSelection.Own }
+            ),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files).Routes,
@@ -58,7 +60,11 @@ internal static class RouteTable
                 Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.RequestAsync),
             },
-            new Route("/db/load", RequiredPermission.Everything, IsPrefix: true) { Post = files.LoadAsync },
+            new Route("/db/load", RequiredPermission.Everything, IsPrefix: true)
+            {
+                Selects = DatabaseSelection.Own,
+                Post = files.LoadAsync,
+            },
             new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
             {
                 Get = RewriteApi.RespondAsync,
@@ -70,7 +76,11 @@ internal static class RouteTable
                 Get = files.BackupAsync,
                 IsStream = true,
             },
-            new Route("/boot", RequiredPermission.Everything) { Post = files.BootAsync },
+            new Route("/boot", RequiredPermission.Everything)
+            {
+                Selects = DatabaseSelection.Own,
+                Post = files.BootAsync,
+            },
             new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
             new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
             new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
@@ -121,6 +131,7 @@ internal static class RouteTable
             new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
             new Route(EventSourceRetry.ChangesPath, RequiredPermission.Reading)
             {
+                Selects = DatabaseSelection.Own,
                 Get = services.Changes.ServeAsync,
                 IsStream = true,
             },
@@ -152,11 +163,13 @@ internal static class RouteTable
             },
             new Route("/api/v1/archive/search", RequiredPermission.Administrator)
             {
+                Selects = DatabaseSelection.Own,
                 Post = archiveSearch.SearchAsync,
                 PostReads = true,
             },
             new Route("/api/v1/archive/undo-plan", RequiredPermission.Administrator)
             {
+                Selects = DatabaseSelection.Own,
                 Post = archiveSearch.PlanUndoAsync,
                 PostReads = true,
             },

@@ -47,10 +47,18 @@ internal sealed class HranaHttp(
         };
 
     private Route Running(string path, bool isProtobuf, bool isCursor) =>
-        new(path, RequiredPermission.Nothing) { Post = exchange => RunAsync(exchange, isProtobuf, isCursor) };
+        new(path, RequiredPermission.Nothing)
+        {
+            Selects = DatabaseSelection.Default,
+            Post = exchange => RunAsync(exchange, isProtobuf, isCursor),
+        };
 
     private Route Single(string path, HranaKind kind) =>
-        new(path, RequiredPermission.Nothing) { Post = exchange => RunSingleAsync(exchange, kind) };
+        new(path, RequiredPermission.Nothing)
+        {
+            Selects = DatabaseSelection.Default,
+            Post = exchange => RunSingleAsync(exchange, kind),
+        };
 
     private async ValueTask<ReadOnlyMemory<byte>> AdmitAsync(RequestContext exchange)
     {

@@ -21,7 +21,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
 
     internal IEnumerable<Route> Routes =>
         [
-            new Route("/", RequiredPermission.Login) { Post = RunAsync },
+            new Route("/", RequiredPermission.Login) { Selects = DatabaseSelection.Default, Post = RunAsync },
             new Route("/dump", RequiredPermission.ReadingAll)
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,

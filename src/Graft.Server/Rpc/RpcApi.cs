@@ -57,6 +57,7 @@ internal sealed class RpcApi(
         MessageParser<TRequest> discarding = parser.WithDiscardUnknownFields(true);
         return new Route($"/{service.FullName}/{service.FindMethodByName(method).Name}", needs)
         {
+            Selects = DatabaseSelection.Default,
             Post = exchange => RpcCall.ServeAsync(exchange, discarding, handler),
             PostReads = needs != RequiredPermission.Writing,
         };

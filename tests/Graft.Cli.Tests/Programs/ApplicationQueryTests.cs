@@ -163,6 +163,30 @@ public sealed class ApplicationQueryTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task A_known_database_is_accepted_unless_the_request_would_reach_another_one()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db", "cart.db");
+        await node.RestoreAsync(node.WriteDatabase("shop.db", Shop), "--database", "shop.db");
+        await node.RestoreAsync(node.WriteDatabase("cart.db", Shop), "--database", "cart.db");
+        const string Read = """{"requests":[{"type":"execute","stmt":{"sql":"SELECT n FROM t"}}]}""";
+
+        foreach (string path in (string[])["/status", "/nodes", "/livez", "/api/v1/users"])
+        {
+            Assert.Matches("^200", await node.SendAsync($"{path}?database=cart.db"));
+        }
+
+        Assert.Matches("^200 .*\"b\"", await node.SendAsync("/v2/pipeline?database=shop.db", Read));
+        foreach (string path in (string[])["/v2/pipeline", "/", "/db/load", "/boot", "/api/v1/webhooks"])
+        {
+            Assert.Matches("^400 .*can't select it", await node.SendAsync($"{path}?database=cart.db", Read));
+        }
+
+        Assert.Matches("^400 .*can't select it", await node.SendAsync("/v2/pipeline?database=:node:", Read));
+        Assert.Matches("^400 .*can't select it", await node.SendAsync("/api/v1/changes?database=shop.db"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task No_route_accepts_an_unknown_database()
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
