@@ -16,14 +16,13 @@ internal static class SqlFile
     /// </summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
     internal static IEnumerable<ImportStep> ReadSteps(TextSource source) =>
-        ReadAll(source).Where(static step => !IsConnectionScoped(step.Statement.Sql));
+        ReadAll(source, new DumpCounters()).Where(static step => !IsConnectionScoped(step.Statement.Sql));
 
     /// <summary>Returns all statements, as rewritten by <see cref="DumpCounters"/>.</summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
-    internal static IEnumerable<ImportStep> ReadAll(TextSource source)
+    internal static IEnumerable<ImportStep> ReadAll(TextSource source, DumpCounters counters)
     {
         using StreamReader text = source.OpenSql();
-        var counters = new DumpCounters();
         string rest = "";
         int at = 0;
         long line = 1;

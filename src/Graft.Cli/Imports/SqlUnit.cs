@@ -38,6 +38,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// <param name="total">
     /// The number of statements that can be sent in batches (<see cref="SqlFile.ReadSteps"/>).
     /// </param>
+    /// <param name="inform">Receives a note about statements that are skipped.</param>
     /// <returns>
     /// Null if the file can be sent in batches, which requires no <c>ROLLBACK</c> and no statements other than pragmas
     /// after foreign keys are disabled.
@@ -45,7 +46,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// <exception cref="FormatException">
     /// The file is empty or truncated, or contains a NUL byte, at which SQLite would stop reading.
     /// </exception>
-    internal static SqlUnit? Find(TextSource source, out long total)
+    internal static SqlUnit? Find(TextSource source, out long total, Action<string>? inform = null)
     {
         total = 0;
         var steps = new List<ImportStep>();
@@ -55,7 +56,8 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         bool removesRows = false;
         bool isOpen = false;
         bool isD1Export = false;
-        foreach (ImportStep step in SqlFile.ReadAll(source))
+        var counters = new DumpCounters();
+        foreach (ImportStep step in SqlFile.ReadAll(source, counters))
         {
             string sql = step.Statement.Sql;
             string word = SqlScript.FirstWord(sql);
@@ -85,6 +87,11 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         if (bytes == 0 && !source.HasSql)
         {
             throw new FormatException(RowFile.EmptyFileMessage);
+        }
+
+        if (counters.Note is { } note)
+        {
+            inform?.Invoke(note);
         }
 
         if (isD1Export && total > 0)

@@ -19,6 +19,7 @@ internal sealed partial class ShellSession(
 
     private readonly ShellTransaction _transaction = new();
     private readonly List<Connection> _opened = [];
+    private readonly DumpCounters _counters = new(needsHead: true);
     private string _pending = "";
     private bool _areKeysOff;
     private int _scriptDepth;
@@ -110,6 +111,11 @@ internal sealed partial class ShellSession(
             await RunAsync(last.Trim(), null, cancellation);
         }
 
+        if (_counters.Note is { } note)
+        {
+            _run.Inform(note);
+        }
+
         if (IsInTransaction)
         {
             await _transaction.DisposeAsync();
@@ -173,6 +179,13 @@ internal sealed partial class ShellSession(
         )
         {
             _run.Inform("statement canceled");
+            return;
+        }
+
+        // Statements that the user types run as written.
+        sql = confirm is null ? _counters.RewriteScript(sql) : sql;
+        if (SqlScript.IsEmpty(sql))
+        {
             return;
         }
 

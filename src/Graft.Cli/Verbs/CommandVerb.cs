@@ -49,6 +49,13 @@ internal static class CommandVerb
             }
 
             SqlStatement statement = await input.ReadAsync(run, cancellation);
+            var counters = new DumpCounters(needsHead: true);
+            statement = statement with { Sql = counters.RewriteScript(statement.Sql) };
+            if (counters.Note is { } note)
+            {
+                run.Inform(note);
+            }
+
             bool isAtomic = !run.Typed.GetValue(continueOnError);
 
             // Split the statements here. SQLite can't find the end of a statement that fails to compile, and would skip

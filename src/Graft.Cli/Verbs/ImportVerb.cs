@@ -220,7 +220,7 @@ internal static class ImportVerb
         SqlUnit? unit;
         try
         {
-            unit = SqlUnit.Find(source, out total);
+            unit = SqlUnit.Find(source, out total, run.Inform);
         }
         catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {

@@ -29,7 +29,7 @@ internal sealed partial class DataApi
             text = LoadHead + text[DumpHead.Length..];
         }
 
-        var request = new SqlRequest([new SqlStatement(DumpCounters.RewriteScript(text))])
+        var request = new SqlRequest([new SqlStatement(new DumpCounters().RewriteScript(text))])
         {
             AllOrNothing = true,
             StepBudget = budget,

@@ -6,28 +6,50 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// A dump is written for an empty database. Some clear <c>sqlite_sequence</c>, which also holds the counters of the
 /// tables that were there before. Others add a second row for a table, although SQLite reads only the first
-/// (<c>sqlite3AutoincrementBegin</c> in insert.c). A script that resets a counter before it has created or inserted
-/// anything, or right after it has deleted rows, isn't a dump, and that reset is kept.
+/// (<c>sqlite3AutoincrementBegin</c> in insert.c). A script that has deleted, updated or altered anything isn't a dump,
+/// and its resets are kept.
 /// </remarks>
-internal sealed class DumpCounters
+/// <param name="needsHead">
+/// Whether to rewrite only after the opening lines of a dump, because most of the input is written by hand.
+/// </param>
+internal sealed class DumpCounters(bool needsHead = false)
 {
     private const string Table = "sqlite_sequence";
 
     private readonly SqlTokens _tokens = new(isExact: true);
-    private bool _isDump;
-    private bool _followsPragma;
+    private readonly HashSet<string> _created = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Rewrites a whole script.</summary>
-    internal static string RewriteScript(string script)
+    // The resets that were skipped since the last other statement.
+    private readonly List<byte> _skipped = [];
+    private string _previousVerb = "";
+    private bool _hasHead;
+    private bool _mayBeDump;
+    private bool _isMigration;
+    private bool _isSkippingAll;
+    private bool _hasSkippedAll;
+
+    /// <summary>A note for the user if a statement that clears all counters was skipped, or null.</summary>
+    internal string? Note =>
+        _hasSkippedAll || _isSkippingAll
+            ? $"skipped the dump's DELETE FROM {Table}, so that no table reuses IDs; to reset the AUTOINCREMENT "
+                + "counters, run that statement on its own"
+            : null;
+
+    /// <summary>Rewrites one or more complete statements.</summary>
+    internal string RewriteScript(string script)
     {
-        if (!script.Contains(Table, StringComparison.OrdinalIgnoreCase))
+        using var output = new MemoryStream();
+        bool isChanged = false;
+        for (ReadOnlySpan<byte> rest = Encoding.UTF8.GetBytes(script); !rest.IsEmpty; )
         {
-            return script;
+            int length = StatementEnd.Find(rest, out _);
+            byte[]? rewritten = Rewrite(rest[..length]);
+            isChanged |= rewritten is not null;
+            output.Write(rewritten ?? rest[..length]);
+            rest = rest[length..];
         }
 
-        using var input = new StringReader(script);
-        using var output = new MemoryStream();
-        return Copy(input, output, CancellationToken.None) ? Encoding.UTF8.GetString(output.ToArray()) : script;
+        return isChanged ? Encoding.UTF8.GetString(output.ToArray()) : script;
     }
 
     /// <summary>Rewrites a script of any length as UTF-8, and returns whether a statement changed.</summary>
@@ -53,29 +75,74 @@ internal sealed class DumpCounters
     {
         // The first tokens name the verb and the table. The rest of an INSERT may be very long.
         _tokens.Read(sql[..EndOfHead(sql)]);
-        bool isDelete = _tokens.Is(sql, 0, "DELETE"u8);
-        bool isInsert = _tokens.Is(sql, 0, "INSERT"u8) || _tokens.Is(sql, 0, "REPLACE"u8);
-        bool isUpdate = _tokens.Is(sql, 0, "UPDATE"u8);
-        int table = (isUpdate ? 1 : 2) + (_tokens.Is(sql, 1, "OR"u8) ? 2 : 0);
+        string verb = NameAt(sql, 0).ToUpperInvariant();
+        int table =
+            (verb == "UPDATE" ? 1 : 2)
+            + (_tokens.Is(sql, 1, "OR"u8) ? 2 : 0)
+            + (_tokens.Is(sql, 4, "EXISTS"u8) ? 3 : 0);
         table += IsName(sql, table, "main") && IsKind(table + 1, SqlTokenKind.Dot) ? 2 : 0;
-        if ((isDelete || isInsert || isUpdate) && IsName(sql, table, Table))
+        bool isOnCounters = IsName(sql, table, Table) && (_hasHead || !needsHead);
+        if (isOnCounters)
         {
             _tokens.Read(sql);
-            return !isDelete ? KeepHighest(sql)
-                : _isDump && ClearsCounters(sql, table + 1) ? Blank(sql)
-                : null;
+            if (verb == "DELETE" && IsResetOfDump(sql, table + 1))
+            {
+                _isSkippingAll |= _tokens.Count == table + 1;
+                _skipped.AddRange([.. sql[_tokens[0].Start..EndOfToken(_tokens.Count - 1)], .. "; "u8]);
+                return Blank(sql);
+            }
         }
 
-        // The dumps of sqlite3 begin with PRAGMA and BEGIN, and those of Cloudflare D1 with defer_foreign_keys.
-        bool isHead = (_followsPragma && _tokens.Is(sql, 0, "BEGIN"u8)) || _tokens.Is(sql, 1, "defer_foreign_keys"u8);
-        _isDump = !isDelete && (_isDump || isHead || isInsert || _tokens.Is(sql, 0, "CREATE"u8));
-        _followsPragma = _tokens.Is(sql, 0, "PRAGMA"u8);
+        // A script may reset a counter first, and then delete the rows.
+        byte[]? withResets = _skipped.Count > 0 && verb is "DELETE" or "UPDATE" ? [.. _skipped, .. sql] : null;
+        _hasSkippedAll |= _isSkippingAll && withResets is null;
+        _isSkippingAll = false;
+        _skipped.Clear();
+        Observe(sql, verb, table);
+        return verb switch
+        {
+            "INSERT" or "REPLACE" when isOnCounters => KeepHighest(sql, table + 1),
 
-        // Recent dumps have CREATE TABLE IF NOT EXISTS sqlite_sequence. The name is reserved, and SQLite has already
-        // created the table together with the first AUTOINCREMENT column.
-        return _tokens.Is(sql, 1, "TABLE"u8) && _tokens.Is(sql, 4, "EXISTS"u8) && IsName(sql, 5, Table)
-            ? Blank(sql)
-            : null;
+            // Recent dumps create sqlite_sequence. The name is reserved, and SQLite creates the table together with
+            // the first AUTOINCREMENT column.
+            "CREATE" when isOnCounters && _tokens.Is(sql, 1, "TABLE"u8) => Blank(sql),
+            _ => withResets,
+        };
+    }
+
+    private void Observe(ReadOnlySpan<byte> sql, string verb, int table)
+    {
+        // The dumps of sqlite3 begin with PRAGMA and BEGIN TRANSACTION, those of Python with only the latter, and
+        // those of Cloudflare D1 with defer_foreign_keys.
+        switch (verb)
+        {
+            case "BEGIN":
+                _hasHead |= _tokens.Is(sql, 1, "TRANSACTION"u8);
+                _mayBeDump |= _hasHead && _previousVerb == "PRAGMA";
+                break;
+            case "PRAGMA":
+                _hasHead |= _tokens.Is(sql, 1, "defer_foreign_keys"u8);
+                break;
+            case "CREATE" when _tokens.Is(sql, 1, "TABLE"u8):
+                // A dump may follow other statements.
+                _isMigration &= !(_hasHead && _previousVerb is "BEGIN" or "PRAGMA");
+                _mayBeDump = true;
+                _created.Add(NameAt(sql, table));
+                break;
+            case "INSERT" or "REPLACE":
+                _mayBeDump = true;
+                break;
+            case "DELETE" or "UPDATE" or "ALTER" or "WITH":
+                _isMigration = true;
+                break;
+            case "COMMIT" or "END" or "ROLLBACK" when _hasHead:
+                _hasHead = false;
+                _mayBeDump = false;
+                _created.Clear();
+                break;
+        }
+
+        _previousVerb = verb;
     }
 
     private static int EndOfHead(ReadOnlySpan<byte> sql)
@@ -94,12 +161,21 @@ internal sealed class DumpCounters
     private static byte[] Blank(ReadOnlySpan<byte> sql) =>
         [(byte)' ', .. Enumerable.Repeat((byte)'\n', sql.Count((byte)'\n'))];
 
-    // A dump deletes either all counters, or that of one table: WHERE name='t'.
-    private bool ClearsCounters(ReadOnlySpan<byte> sql, int where) =>
-        _tokens.Count == where
-        || (_tokens.Count == where + 4 && IsName(sql, where + 1, "name") && _tokens.Is(sql, where + 2, "="u8));
+    // A dump deletes either all counters, or that of a table that it has created: WHERE name='t'.
+    private bool IsResetOfDump(ReadOnlySpan<byte> sql, int where) =>
+        _mayBeDump
+        && !_isMigration
+        && (
+            _tokens.Count == where
+            || (
+                _tokens.Count == where + 4
+                && IsName(sql, where + 1, "name")
+                && _tokens.Is(sql, where + 2, "="u8)
+                && _created.Contains(NameAt(sql, where + 3))
+            )
+        );
 
-    private byte[] KeepHighest(ReadOnlySpan<byte> sql)
+    private byte[] KeepHighest(ReadOnlySpan<byte> sql, int columns)
     {
         // For the usual VALUES('t',9), only that table's rows are compared, because a dump may have thousands.
         int count = _tokens.Count;
@@ -114,10 +190,29 @@ internal sealed class DumpCounters
         string merge =
             $"; DELETE FROM {Table} WHERE {filter}rowid<>(SELECT other.rowid FROM {Table} AS other WHERE "
             + $"other.name={Table}.name ORDER BY CAST(other.seq AS INTEGER) DESC, other.rowid DESC LIMIT 1)";
-        SqlToken last = _tokens[count - 1];
-        int end = last.Start + last.Length;
-        return [.. sql[..end], .. Encoding.UTF8.GetBytes(merge), .. sql[end..]];
+
+        // The rowids that .dump --preserve-rowids and .recover write may belong to other counters here.
+        bool hasRowIds = IsName(sql, columns + 1, "rowid") || IsName(sql, columns + 1, "_rowid_");
+        var start = new List<byte>();
+        int copied = 0;
+        for (int at = columns + 1; hasRowIds && at < count; at++)
+        {
+            bool isRow = _tokens.Is(sql, at - 2, "VALUES"u8) || _tokens.Is(sql, at - 2, ","u8);
+            if (isRow && IsKind(at - 1, SqlTokenKind.Open) && IsKind(at, SqlTokenKind.Number))
+            {
+                start.AddRange([.. sql[copied.._tokens[at].Start], .. "NULL"u8]);
+                copied = EndOfToken(at);
+            }
+        }
+
+        int end = EndOfToken(count - 1);
+        return [.. start, .. sql[copied..end], .. Encoding.UTF8.GetBytes(merge), .. sql[end..]];
     }
+
+    private int EndOfToken(int at) => _tokens[at].Start + _tokens[at].Length;
+
+    private string NameAt(ReadOnlySpan<byte> sql, int at) =>
+        at < _tokens.Count ? Encoding.UTF8.GetString(SqlTokens.Name(sql, _tokens[at])) : "";
 
     private bool IsKind(int at, SqlTokenKind kind) => at < _tokens.Count && _tokens[at].Kind == kind;
 
