@@ -38,6 +38,12 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         column.IsBlob
         && (!guess.IsTyped || guess is { IsFromGraft: false, HasTypedNumbers: false, Notations.IsHexBytea: true });
 
+    // The same goes for the numbers that JSON lacks.
+    private readonly bool _takesNonFinite =
+        !isNew
+        && column.IsForNumbers
+        && guess is { IsTyped: true, IsFromGraft: false, Notations: { IsNonFinite: true, First: not null } };
+
     private string TypeFlag => $"--type {ShellWord.Of(column.Name)}";
 
     private bool IsInferred => isNew && !isSpecified;
@@ -62,6 +68,11 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         {
             byte[]? bytes = guess.Notations.IsEscapedBytea ? WrittenValue.EscapedBytea(text) : WrittenValue.Blob(text);
             return bytes is null ? value : SqlValue.FromBlob(bytes);
+        }
+
+        if (_takesNonFinite)
+        {
+            return WrittenValue.Infinity(text) is { } real ? SqlValue.FromReal(real) : SqlValue.Null;
         }
 
         if (_stats.Numbers == 0 || WrittenNumber.Parse(text, _stats.HasDecimalComma) is not { } number)
@@ -197,6 +208,11 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                     ? $"{start}, but {other} is not a boolean, and is passed to SQLite as text{NullAdvice(other)}"
                 : _stats.Other is { } word ? $"{start}, so booleans such as {word} are stored as 1 and 0"
                 : null;
+        }
+
+        if (_takesNonFinite)
+        {
+            return $"{start}, so 'Infinity' and '-Infinity' are stored as reals, and 'NaN' as NULL";
         }
 
         if (guess.IsTyped)

@@ -162,9 +162,15 @@ internal sealed class CsvFile : RowFile
         // In the export of a single column without a header, every line may be an empty one that stands for NULL.
         bool startsWithNull =
             _width == 1 && _options.ExistingColumns is [{ IsRequired: false }] && reader.TryReadEmptyLine();
-        string?[] first = startsWithNull
-            ? new string?[1]
-            : ReadRecord(reader) ?? throw new FormatException(EmptyFileMessage);
+        string?[]? first = startsWithNull ? new string?[1] : ReadRecord(reader);
+        if (first is null)
+        {
+            // Without a header, the export of an empty table is an empty file.
+            return _options.ExistingColumns.Count > 0 && !(_options.HasNames ?? !_shape.HasEscapes)
+                ? new string?[_options.ExistingColumns.Count]
+                : throw new FormatException(EmptyFileMessage);
+        }
+
         if (_options.HasNames is { } hasHeader)
         {
             HasNames = hasHeader;

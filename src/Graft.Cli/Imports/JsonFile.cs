@@ -67,8 +67,8 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
             Notes.Add(note);
         }
 
-        // An empty array is the export of an empty table.
-        foreach (TableColumn column in _isArray && Rows == 0 ? options.ExistingColumns : [])
+        // An empty array or file is the export of an empty table.
+        foreach (TableColumn column in _result is null && Rows == 0 ? options.ExistingColumns : [])
         {
             _ = IndexOf(column.Name);
         }

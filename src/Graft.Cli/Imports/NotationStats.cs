@@ -21,6 +21,9 @@ internal sealed class NotationStats
     /// <summary>Whether all cells are in PostgreSQL's hex format.</summary>
     internal bool IsHexBytea { get; private set; } = true;
 
+    /// <summary>Whether all cells are <c>Infinity</c>, <c>-Infinity</c> or <c>NaN</c>.</summary>
+    internal bool IsNonFinite { get; private set; } = true;
+
     /// <summary>Whether all cells are in PostgreSQL's escape format, and at least one contains an escape.</summary>
     internal bool IsEscapedBytea => _couldBeEscaped && _hasBackslash;
 
@@ -40,6 +43,7 @@ internal sealed class NotationStats
                 ? null
                 : cell;
         IsHexBytea &= isBlob && hasBackslash;
+        IsNonFinite &= WrittenValue.IsNonFinite(text);
         _hasBackslash |= hasBackslash;
         _couldBeEscaped =
             _couldBeEscaped

@@ -65,6 +65,13 @@ internal static class WrittenValue
             _ => null,
         };
 
+    /// <summary>Whether the text is a number that PostgreSQL writes as a string in JSON.</summary>
+    internal static bool IsNonFinite(string text) => text is "Infinity" or "-Infinity" or "NaN";
+
+    /// <summary>Whether PostgreSQL writes this JSON string for a value of the column that isn't text.</summary>
+    internal static bool IsAmbiguousInJson(string text, TableColumn column) =>
+        (IsHexBytea(text) && column.IsBlob) || (IsNonFinite(text) && column.IsForNumbers);
+
     private static string Word(string text) => text.Trim() is { Length: < 10 } word ? word.ToUpperInvariant() : "";
 
     private static bool IsHex(ReadOnlySpan<char> digits) =>

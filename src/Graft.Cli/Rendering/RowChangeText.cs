@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using System.Text.Unicode;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -118,17 +117,7 @@ internal static class RowChangeText
         for (int i = 0; i < row.Count; i++)
         {
             json.WritePropertyName(columns[i]);
-            if (row[i].Kind == SqlValueKind.Text && !Utf8.IsValid(row[i].Bytes.Span))
-            {
-                // A JSON string would replace the invalid bytes, so a subscriber's copy would differ.
-                json.WriteStartObject();
-                json.WriteBase64String("$text", row[i].Bytes.Span);
-                json.WriteEndObject();
-            }
-            else
-            {
-                ValueText.WriteJson(json, row[i]);
-            }
+            ValueText.WriteJson(json, row[i]);
         }
 
         json.WriteEndObject();

@@ -28,6 +28,9 @@ internal static class ShellText
             ),
             ShellMode.Line => Lines(rows, settings),
             ShellMode.Markdown => Grid(rows, settings, isMarkdown: true),
+
+            // An import rejects an empty SQL file, because a failed export leaves one.
+            ShellMode.Insert when rows.Count == 0 => "-- no rows\n",
             ShellMode.Insert => string.Concat(
                 Each(rows)
                     .Select(row =>
@@ -197,11 +200,10 @@ internal static class ShellText
             json.WritePropertyName(rows.Columns[at].Name);
             if (
                 row[at].Kind == SqlValueKind.Text
-                && new TableColumn("", rows.Columns[at].DeclaredType).IsBlob
-                && WrittenValue.IsHexBytea(row[at].Text)
+                && WrittenValue.IsAmbiguousInJson(row[at].Text, new TableColumn("", rows.Columns[at].DeclaredType))
             )
             {
-                // As a string, this text would be imported as one of PostgreSQL's blobs.
+                // As a string, this text would be imported as one of PostgreSQL's blobs or numbers.
                 ValueText.WriteBytes(json, row[at]);
             }
             else

@@ -13,6 +13,7 @@ public sealed class DeclaredTypeTests(ImportServer server) : IClassFixture<Impor
     [InlineData("BLOB", "tsv", "1\t\\\\000a\n", "X'0061'", "COPY")]
     [InlineData("REAL", "csv", "1,-Infinity\n2,0.5\n", "-9.0e+999 0.5", "no header")]
     [InlineData("BLOB", "jsonl", """{"id":1,"a":"\\x00ff"}""", "X'00FF'", "")]
+    [InlineData("REAL", "jsonl", """[{"a":"-Infinity"},{"a":"NaN"},{"a":0.5}]""", "-9.0e+999 NULL 0.5", "as reals")]
     [InlineData("BOOLEAN", "csv", "id,a\n1,t\n2,FALSE\n3,1\n4,\n", "1 0 1 NULL", "stored as 1 and 0")]
     [InlineData("BOOL", "csv", "id,a\n1,f\n2,maybe\n", "0 'maybe'", "'maybe' on line 3 is not a boolean")]
     [InlineData("BOOLEAN", "tsv", "id\ta\n1\tt\n2\t\\N\n", "1 NULL", "COPY")]

@@ -58,8 +58,14 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
     [InlineData(1, true)]
     public async Task The_downloads_of_the_console_keep_their_values(ulong seed, bool isMixed)
     {
-        Prerequisite.RequireProgram("node");
         await FillAsync(seed, isMixed);
+
+        await ImportDownloadsAsync(isMixed);
+    }
+
+    private async Task ImportDownloadsAsync(bool isMixed)
+    {
+        Prerequisite.RequireProgram("node");
         var start = new ProcessStartInfo(
             "node",
             [
@@ -90,12 +96,16 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
     }
 
     [Fact]
-    public async Task Text_that_looks_like_a_blob_of_PostgreSQL_stays_text()
+    public async Task Text_that_looks_like_a_value_of_PostgreSQL_stays_text()
     {
-        await server.WriteAsync(@"DROP TABLE IF EXISTS t; CREATE TABLE t(a BLOB); INSERT INTO t VALUES ('\x00')");
+        await server.WriteAsync(
+            "DROP TABLE IF EXISTS t; CREATE TABLE t(a BLOB, b REAL, c INT); "
+                + @"INSERT INTO t VALUES ('\x00', 'Infinity', 'NaN')"
+        );
 
         await ImportAsync("t.jsonl", await QueryAsync("-o", "jsonl"));
         await ImportAsync("t.json", await QueryAsync("--json"));
+        await ImportDownloadsAsync(isMixed: true);
     }
 
     [Fact]
@@ -103,6 +113,12 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
     {
         await server.WriteAsync("DROP TABLE IF EXISTS t; CREATE TABLE t(a, b)");
 
+        await ImportAsync("t.jsonl", await QueryAsync("-o", "jsonl"));
+        await ImportAsync("t.sql", await server.ShellAsync($".mode insert\n{Select};"));
+        await ImportAsync("t.json", await server.GetAsync(Lossless));
+        await ImportAsync("t.json", await server.GetAsync($"{Lossless}&associative"));
+        await ImportAsync("t.ndjson", await server.GetAsync($"{Lossless}&format=ndjson"));
+        await ImportAsync("t.csv", await QueryAsync("--csv", "--no-header"), "--no-header");
         await ImportAsync("t.csv", await QueryAsync("--csv"));
         await ImportAsync("t.json", await QueryAsync("--json"));
         await ImportAsync("t.json", await server.ShellAsync($".mode json\n{Select};"));

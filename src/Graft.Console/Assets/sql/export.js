@@ -32,7 +32,12 @@ export const formats = [
     ending: 'csv',
     write: ({ columns, rows }) => toCsv(columns, rows, { keepsFormulas: true }),
   },
-  { name: 'JSON', title: 'An array of objects', ending: 'json', write: ({ columns, rows }) => toJson(columns, rows) },
+  {
+    name: 'JSON',
+    title: 'An array of objects',
+    ending: 'json',
+    write: ({ columns, rows }, table) => toJson(columns, rows, declaredTypes(table, columns)),
+  },
   {
     name: 'Markdown',
     title: 'A table for documents or issues',
@@ -48,10 +53,14 @@ export const formats = [
 ];
 
 /** @param {string} name */
-function generatedColumns(name) {
-  const table = knownTables().find(each => each.name.toLowerCase() === name.toLowerCase());
-  return (table?.columns ?? []).filter(column => column.generated).map(column => column.name);
-}
+const columnsOf = name => knownTables().find(each => each.name.toLowerCase() === name.toLowerCase())?.columns ?? [];
+
+/** @param {string} table */
+const generatedColumns = table => columnsOf(table).flatMap(column => (column.generated ? [column.name] : []));
+
+/** @param {string} table @param {string[]} names */
+const declaredTypes = (table, names) =>
+  names.map(name => columnsOf(table).find(each => each.name === name)?.type ?? '');
 
 /**
  * Renders a drop-down menu.

@@ -30,15 +30,26 @@ export function toCsv(columns, rows, { keepsFormulas = false } = {}) {
  * infinities and invalid UTF-8 stay wrapped in an object, so that an import can tell them from text.
  * @param {string[]} columns
  * @param {Value[][]} rows
+ * @param {string[]} [types] The declared types of the columns.
  */
-export function toJson(columns, rows) {
+export function toJson(columns, rows, types = []) {
   const names = unique(columns).map(name => JSON.stringify(name));
-  const lines = rows.map(row => `  {${row.map((value, i) => `${names[i]}: ${jsonOf(value)}`).join(', ')}}`);
+  const lines = rows.map(row => `  {${row.map((value, i) => `${names[i]}: ${jsonOf(value, types[i])}`).join(', ')}}`);
   return lines.length > 0 ? `[\n${lines.join(',\n')}\n]\n` : '[]\n';
 }
 
-/** @param {Value} value */
-function jsonOf(value) {
+/** @param {Value} value @param {string} [type] */
+function jsonOf(value, type = '') {
+  // As a string, this text would be imported as one of PostgreSQL's blobs or numbers.
+  if (
+    typeof value === 'string' &&
+    (/BLOB|BYTEA|BINARY(?!_)/i.test(type)
+      ? /^\\x[\da-fA-F]*$/.test(value)
+      : /INT|REAL|FLOA|DOUB|NUM|DEC|MONEY/i.test(type) && /^(-?Infinity|NaN)$/.test(value))
+  ) {
+    return JSON.stringify({ $text: btoa(value) });
+  }
+
   if (value === null || typeof value !== 'object') {
     return JSON.stringify(value);
   }
@@ -85,7 +96,8 @@ export function toInsert(columns, rows, table, generated = []) {
   const isStored = (/** @type {unknown} */ _, /** @type {number} */ i) => !generated.includes(columns[i]);
   const names = unique(columns).filter(isStored).map(quoteName);
   const head = `INSERT INTO ${quoteName(table)}(${names.join(', ')}) VALUES\n`;
-  let text = '';
+  // An import rejects an empty SQL file, because a failed export leaves one.
+  let text = rows.length === 0 ? '-- no rows\n' : '';
   for (let i = 0; i < rows.length; i += 500) {
     text += `${head}${rows
       .slice(i, i + 500)
