@@ -935,11 +935,10 @@ public sealed class SqliteServerTests : IAsyncLifetime
             await slow.ReceiveAsync(new byte[100], TestContext.Current.CancellationToken);
 
             // On a busy machine, the short timeout can expire before the query has started.
-            string refusal;
-            do
-            {
-                refusal = await server.Client.PostAsync("/db/query?timeout=200ms", Long);
-            } while (refusal.StartsWith("503 The read timed out", StringComparison.Ordinal));
+            string refusal = await Poll.UntilAsync(
+                () => server.Client.PostAsync("/db/query?timeout=200ms", Long),
+                static response => !response.StartsWith("503 The read timed out", StringComparison.Ordinal)
+            );
 
             Assert.StartsWith("503 responses in progress are using too much memory", refusal, StringComparison.Ordinal);
             Assert.StartsWith(
@@ -950,11 +949,10 @@ public sealed class SqliteServerTests : IAsyncLifetime
         }
 
         // The server notices the disconnect only on its next write.
-        string answer;
-        do
-        {
-            answer = await server.Client.PostAsync("/db/query?timeout=200ms", Long);
-        } while (answer.StartsWith("503 ", StringComparison.Ordinal));
+        string answer = await Poll.UntilAsync(
+            () => server.Client.PostAsync("/db/query?timeout=200ms", Long),
+            static response => !response.StartsWith("503 ", StringComparison.Ordinal)
+        );
 
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
     }
