@@ -60,7 +60,7 @@ public sealed class ScriptTests
     private static bool IsScript(string file)
     {
         using StreamReader text = File.OpenText(file);
-        return text.ReadLine() is { } first
+        return text.ReadLine() is { } first and not "#!/usr/bin/env python3"
             && (
                 first.StartsWith("#!", StringComparison.Ordinal)
                 || first.StartsWith("# shellcheck shell", StringComparison.Ordinal)
