@@ -229,7 +229,8 @@ public sealed class VitalsTests
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            "next: bob is waiting for other nodes to run the same SQLite version; run graft doctor for details\n",
+            "next: bob is waiting for other nodes to run the same SQLite version and SQL rules; "
+                + "run graft doctor for details\n",
             StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, waiting), TableFormat.Plain),
             StringComparison.Ordinal
         );

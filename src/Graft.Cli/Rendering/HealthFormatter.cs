@@ -169,8 +169,8 @@ internal static class HealthFormatter
 
         if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Library.Length > 0) is { } waiting)
         {
-            return $"next: {NodeNames.Name(waiting)} is waiting for other nodes to run the same SQLite version; "
-                + "run graft doctor for details\n";
+            return $"next: {NodeNames.Name(waiting)} is waiting for other nodes to run the same SQLite version and "
+                + "SQL rules; run graft doctor for details\n";
         }
 
         if (view.Members.FirstOrDefault(member => CertificateExpiry.IsShort(vitals.Find(member.Node))) is { } expiring)
