@@ -68,8 +68,14 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
             };
         }
 
+        SqlAnswer answer = SqlWire.DecodeAnswer(result);
+        if (answer.FirstFailure is null && database.Unconfirmed?.Find(write) is { } confirmed)
+        {
+            return WriteOutcome.Of(resolved.Index.Value, confirmed, hasResults: true);
+        }
+
         bool hasResults = resolved.HasResult && !exchange.Parameters.Has(Failures.CommitOnly);
-        return WriteOutcome.Of(resolved.Index.Value, SqlWire.DecodeAnswer(result), hasResults);
+        return WriteOutcome.Of(resolved.Index.Value, answer, hasResults);
     }
 
     private static UnknownOutcomeException ResultLost(WriteId write) =>

@@ -176,7 +176,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 
         SetHeaders(
             exchange.Parameters.Has(Commit) && answer.FirstFailure is null
-                ? await CommitAfterStatementsAsync(exchange, transaction)
+                ? await CommitAfterStatementsAsync(exchange, transaction, answer)
                 : transaction.BeganAt
         );
         var tail = new ResponseMetadata(exchange.Elapsed, null);
@@ -191,9 +191,10 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
     }
 
-    private static async ValueTask<LogIndex> CommitAfterStatementsAsync(
+    private async ValueTask<LogIndex> CommitAfterStatementsAsync(
         RequestContext exchange,
-        SqlTransaction transaction
+        SqlTransaction transaction,
+        SqlAnswer answer
     )
     {
         try
@@ -202,7 +203,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
         catch (UnknownOutcomeException unknown)
         {
-            unknown.IsCommitOnly = true;
+            database.Unconfirmed?.Add(unknown, answer);
             throw;
         }
     }

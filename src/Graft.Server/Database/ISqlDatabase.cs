@@ -22,6 +22,9 @@ internal interface ISqlDatabase
     /// </summary>
     int RequestBytesMax => int.MaxValue;
 
+    /// <summary>The results that await a commit's outcome. Null if the database has no transactions.</summary>
+    UnconfirmedResults? Unconfirmed => null;
+
     private static NotSupportedException NoReplicationMode =>
         new("Only a cluster whose state machine is SQLite has a replication mode.");
 

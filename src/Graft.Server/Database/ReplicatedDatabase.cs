@@ -4,9 +4,14 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>The production implementation, backed by the replicated SQLite database.</summary>
-internal sealed class ReplicatedDatabase(SqliteDatabase database) : ISqlDatabase
+internal sealed class ReplicatedDatabase(SqliteDatabase database, UnconfirmedResults unconfirmed) : ISqlDatabase
 {
-    private readonly RowIdConflictGuard _inserts = new(database);
+    private readonly RowIdConflictGuard _inserts = new(database, unconfirmed);
+
+    internal ReplicatedDatabase(SqliteDatabase database)
+        : this(database, new UnconfirmedResults()) { }
+
+    public UnconfirmedResults? Unconfirmed { get; } = unconfirmed;
 
     public SqliteStateMachine? Machine => database.Machine;
 

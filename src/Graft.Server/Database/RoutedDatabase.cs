@@ -13,6 +13,8 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
 
     public int RequestBytesMax => own.RequestBytesMax;
 
+    public UnconfirmedResults? Unconfirmed => own.Unconfirmed;
+
     public TransactionCounts? SharedTransactions => own.SharedTransactions;
 
     public ISqlDatabase Named(string? database) => database is null ? this : new RoutedDatabase(own, router, database);

@@ -11,7 +11,7 @@ namespace Graft.Server;
 /// A wrong guess here causes a conflict, but never divergence between replicas (docs/internals/sqlite.md, A10). Like
 /// any transaction, such an insert uses this node's clock.
 /// </remarks>
-internal sealed class RowIdConflictGuard(SqliteDatabase database)
+internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedResults unconfirmed)
 {
     // The insert currently running as a transaction. At most one runs at a time.
     private Task? _running;
@@ -76,7 +76,7 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
         CancellationToken cancellation
     )
     {
-        bool isSent = false;
+        SqlAnswer? sent = null;
         try
         {
             var options = new SqlTransactionOptions
@@ -97,17 +97,17 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database)
                 return null;
             }
 
-            isSent = true;
+            sent = answer;
             var commit = new WriteOptions { Timeout = deadline.Left };
             return new SqlWritten(answer, await transaction.CommitAsync(commit, cancellation));
         }
-        catch (GraftException failed) when (!isSent || failed is TransactionRefusedException)
+        catch (GraftException failed) when (sent is null || failed is TransactionRefusedException)
         {
             return null;
         }
-        catch (UnknownOutcomeException unknown)
+        catch (UnknownOutcomeException unknown) when (sent is not null)
         {
-            unknown.IsCommitOnly = true;
+            unconfirmed.Add(unknown, sent);
             throw;
         }
     }

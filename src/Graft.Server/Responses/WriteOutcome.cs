@@ -21,7 +21,7 @@ internal sealed record WriteOutcome(string Name, string? Message, ulong? Index =
     /// <param name="hasResults">Whether the stored result contains the results of the statements.</param>
     internal static WriteOutcome Of(ulong index, SqlAnswer answer, bool hasResults)
     {
-        const string Lost = "results of the statements are no longer available";
+        const string Lost = "results of the statements are no longer available on this node";
         if (answer.Refusal is { } refusal)
         {
             return Rejected(refusal.Message) with { Index = index, Answer = answer };

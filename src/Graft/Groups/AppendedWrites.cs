@@ -216,7 +216,7 @@ internal sealed class AppendedWrites(
             },
             RejectReason.TooLarge => new UnknownOutcomeException(
                 $"The command was applied at index {outcome.Index}, but its result was too large to cache and "
-                    + "cannot be returned again.",
+                    + "cannot be returned again. The result may have been an error.",
                 write.Id
             )
             {

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
+using Graft.Testing;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
@@ -123,6 +124,49 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
 
         Assert.Equal("rejected", (string?)resolved["outcome"]);
         Assert.Equal(conflict.Message, (string?)resolved["error"]);
+    }
+
+    [Fact]
+    public async Task A_request_that_commits_resolves_to_the_results_of_its_statements()
+    {
+        // Under statement replication, a commit is in the log before its slow replay begins.
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.Replication = ReplicationMode.Statements
+        );
+        await WriteAsync(server, Table);
+        const string Slow = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 300000) SELECT max(i) FROM n";
+
+        JsonNode? resolved = await Poll.UntilAsync(TimeOutAsync, static each => (string?)each?["outcome"] == "applied");
+
+        Assert.Equal("[[300000]]", resolved?["results"]?[0]?["values"]?.ToJsonString());
+
+        async Task<JsonNode?> TimeOutAsync()
+        {
+            using HttpResponseMessage response = await server.Client.SendAsync(
+                HttpMethod.Post,
+                "/db/execute?tx=begin&commit&timeout=5ms",
+                $"[\"UPDATE t SET a = ({Slow}) RETURNING a\"]"
+            );
+            return HttpCaller.Header(response, "X-Graft-Write") is { Length: > 0 } id
+                ? await ResolveAsync(server, id)
+                : null;
+        }
+    }
+
+    [Fact]
+    public void The_results_of_unconfirmed_commits_use_bounded_memory()
+    {
+        var results = new UnconfirmedResults();
+        WriteId[] commits = [.. Enumerable.Range(1, 5).Select(static each => new WriteId(default, 7, (ulong)each))];
+
+        foreach (WriteId commit in commits)
+        {
+            SqlValue[] values = [SqlValue.Zeros(commit == commits[^1] ? 3 << 20 : 1 << 20)];
+            var rows = new SqlRows(0, [new SqlColumn("a", "", "")], values, 0, 0);
+            results.Add(new UnknownOutcomeException("", commit), new SqlAnswer([rows], 0, null));
+        }
+
+        Assert.Equal([false, true, true, true, false], commits.Select(each => results.Find(each) is not null));
     }
 
     [Fact]
