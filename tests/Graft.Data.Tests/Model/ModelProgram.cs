@@ -55,6 +55,7 @@ internal sealed class ModelProgram
             try
             {
                 return failed.Message.Contains("The write was applied, but", StringComparison.Ordinal)
+                    || failed.Message.Contains("The write was executed, but", StringComparison.Ordinal)
                     || await connection.HasTakenEffectAsync(failed.UnknownWrite!.Value, CancellationToken.None);
             }
             catch (GraftSqlException later)
