@@ -24,7 +24,10 @@ public sealed class ChangeOracleTests
     }
 
     /// <param name="resets">The number of resets that the script may cause.</param>
-    /// <param name="script">Requests, separated by a vertical bar with spaces around it.</param>
+    /// <param name="script">
+    /// Requests, separated by a vertical bar with spaces around it. One that has a <c>ROLLBACK TO</c> runs as an
+    /// interactive transaction, and must succeed.
+    /// </param>
     [Theory]
     // REPLACE, upserts, changed rowids, and DELETE without WHERE.
     [InlineData(
@@ -72,8 +75,8 @@ public sealed class ChangeOracleTests
             + " | INSERT OR FAIL INTO t VALUES (1), (2), (1), (3) | INSERT OR FAIL INTO t VALUES (1)"
             + " | BEGIN; INSERT INTO t VALUES (4); INSERT INTO t VALUES (5), (1); COMMIT"
             + " | INSERT INTO t VALUES (6); INSERT OR ROLLBACK INTO t VALUES (7), (1); INSERT INTO t VALUES (8)"
-            + " | BEGIN; SAVEPOINT a; CREATE TABLE x AS SELECT 1; SAVEPOINT b; DELETE FROM t; ROLLBACK TO b;"
-            + " INSERT INTO t VALUES (9); ROLLBACK TO a; INSERT INTO t VALUES (10); COMMIT"
+            + " | SAVEPOINT a; CREATE TABLE x AS SELECT 1; SAVEPOINT b; DELETE FROM t; ROLLBACK TO b;"
+            + " INSERT INTO t VALUES (9); ROLLBACK TO a; INSERT INTO t VALUES (10)"
     )]
     // A REPLACE that fails between the hook's delete and the insert, and a real delete before the same failure.
     [InlineData(
@@ -108,8 +111,17 @@ public sealed class ChangeOracleTests
         "CREATE TABLE e(v F32_BLOB(2)); CREATE INDEX i ON e(libsql_vector_idx(v))"
             + " | INSERT INTO e VALUES (vector32('[1,2]')), (vector32('[3,4]'))"
             + " | BEGIN; DELETE FROM e WHERE rowid=1; INSERT INTO e VALUES (vector32('[5,6]')), (vector32('[7]'));"
-            + " COMMIT | BEGIN; SAVEPOINT s; DROP TABLE e; CREATE TABLE e(x, y); INSERT INTO e VALUES (1, 2);"
-            + " ROLLBACK TO s; UPDATE e SET v=vector32('[8,9]'); COMMIT"
+            + " COMMIT | SAVEPOINT s; DROP TABLE e; CREATE TABLE e(x, y); INSERT INTO e VALUES (1, 2);"
+            + " ROLLBACK TO s; UPDATE e SET v=vector32('[8,9]')"
+    )]
+    // Renames and an added column that are rolled back, and nested savepoints that are released or used twice.
+    [InlineData(
+        0,
+        "CREATE TABLE t(a); CREATE VIEW v AS SELECT a FROM t; INSERT INTO t VALUES (1)"
+            + " | SAVEPOINT a; ALTER TABLE t RENAME TO u; UPDATE u SET a=2; ROLLBACK TO a; UPDATE t SET a=3;"
+            + " SAVEPOINT b; ALTER TABLE t ADD b DEFAULT 4; RELEASE b; ROLLBACK TO a; UPDATE t SET a=a+4;"
+            + " SAVEPOINT c; ALTER TABLE t RENAME TO w; RELEASE a; INSERT INTO w VALUES (6)"
+            + " | SAVEPOINT a; DROP TABLE w; ROLLBACK TO a | DELETE FROM w"
     )]
     // Temporary objects that hide or write to main tables.
     [InlineData(
@@ -124,9 +136,9 @@ public sealed class ChangeOracleTests
     [InlineData(
         0,
         $"CREATE TABLE t(a, b); CREATE TABLE u(a) | {Thousand} INSERT INTO t SELECT i, randomblob(300) FROM n"
-            + " | BEGIN; INSERT INTO u VALUES (randomblob(1500000)); SAVEPOINT s; UPDATE u SET a=zeroblob(700000);"
-            + " ROLLBACK TO s; INSERT INTO t VALUES (0, hex(zeroblob(40000))); "
-            + "COMMIT | UPDATE u SET a=randomblob(70000)"
+            + " | INSERT INTO u VALUES (randomblob(1500000)); SAVEPOINT s; UPDATE u SET a=zeroblob(700000);"
+            + " ROLLBACK TO s; INSERT INTO t VALUES (0, hex(zeroblob(40000)))"
+            + " | UPDATE u SET a=randomblob(70000)"
     )]
     public async Task Scripts_are_mirrored_after_every_commit(int resets, string script)
     {
@@ -159,6 +171,20 @@ public sealed class ChangeOracleTests
         Assert.Equal("Delete p 1; Delete c 1; Schema p; Commit", await all.TextAsync());
     }
 
+    // Only interactive transactions may have savepoints. Other requests may fail on purpose.
+    private static async Task ExecuteAsync(TestDatabase database, SqlRequest request)
+    {
+        if (!request.Statements[0].Sql.Contains("ROLLBACK TO", StringComparison.Ordinal))
+        {
+            await database.ExecuteAsync(request);
+            return;
+        }
+
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+        Assert.DoesNotMatch("error|refused", transaction.Execute(request));
+        Assert.Equal("", await transaction.CommitAsync());
+    }
+
     // Returns the number of resets after the initial copy. A new copy must also equal the database at the end.
     private static async Task<int> CheckAsync(SqlRequest[] script, string name)
     {
@@ -170,7 +196,7 @@ public sealed class ChangeOracleTests
         int resets = 0;
         foreach (SqlRequest request in script)
         {
-            await database.ExecuteAsync(request);
+            await ExecuteAsync(database, request);
             try
             {
                 List<RowChange> changes = await subscription.DrainAsync();
