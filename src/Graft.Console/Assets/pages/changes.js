@@ -29,6 +29,10 @@ export function describe({ op, sql, before, after }) {
     const text = literalOf(value);
     return text.length > valueMax ? `${text.slice(0, valueMax)}…` : text;
   };
+  if (sql === '') {
+    return 'The SQL of this change requires the permission read:sqlite_master.';
+  }
+
   return op === 'reset'
     ? 'The rows were replaced without individual changes.'
     : (sql ??
