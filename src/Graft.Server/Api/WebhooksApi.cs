@@ -198,6 +198,7 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             {
                 Revision = webhook.Revision + 1,
                 Cluster = cluster.Node.Cluster.Value,
+                SplitAt = exchange.Parameters.Has("from") ? default : webhook.SplitAt,
                 Progress = await StartAtAsync(exchange, options, webhook.IncludesRows),
             }
         );

@@ -37,7 +37,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
         _copy = RandomNumberGenerator.GetHexString(16, lowercase: true);
     }
 
-    /// <summary>Adds the next item of the stream, and returns a message if one is complete.</summary>
+    /// <summary>Adds the next item of the stream, and returns a message if one is ready to be sent.</summary>
     internal WebhookMessage? Add(RowChange change)
     {
         if (change.Kind == RowChangeKind.Commit)
@@ -94,7 +94,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
             : new WebhookPartLimit(position + 1, 0, bytes);
     }
 
-    private WebhookMessage Finish(RowChange change, bool isLast)
+    private WebhookMessage? Finish(RowChange change, bool isLast)
     {
         var body = new ArrayBufferWriter<byte>(_changes.WrittenCount + 256);
         var json = new GoJson(body);
@@ -123,8 +123,9 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
             SmallerLimit = SmallerLimit(change.Position),
             SingleChangeTable = _count == 1 ? _table : null,
         };
+        bool wasAccepted = _copy is null && change.Position == webhook.SplitAt.Position && _part < webhook.SplitAt.Part;
         (_part, _first, _copy) = isLast ? (0, 0, null) : (_part + 1, _first + _count, _copy);
         (_changes, _count) = (new ArrayBufferWriter<byte>(), 0);
-        return message;
+        return wasAccepted ? null : message;
     }
 }

@@ -32,12 +32,19 @@ internal sealed record Webhook(string Name, string Id, string Url, IReadOnlyList
     /// </summary>
     internal IReadOnlyList<WebhookPartLimit> PartLimits { get; init; } = [];
 
+    /// <summary>
+    /// The message that was last split. The receiver has accepted the earlier parts of that transaction, which aren't
+    /// repeated: if its body limit was lowered since, they would be split too, and arrive again under new IDs.
+    /// </summary>
+    internal (long Position, long Part) SplitAt { get; init; }
+
     internal WebhookProgress Progress { get; init; } = new(0);
 
     /// <summary>Adds a limit that is lower than the one at its place, and removes those that it replaces.</summary>
     internal Webhook WithLimit(WebhookPartLimit limit) =>
         this with
         {
+            SplitAt = (limit.Position, limit.Part),
             PartLimits =
             [
                 .. PartLimits.Where(each => !limit.AppliesTo(each.Position, each.Part)),

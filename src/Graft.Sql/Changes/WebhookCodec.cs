@@ -105,6 +105,9 @@ internal static class WebhookCodec
                 writer.WriteNumber(limit.Part);
                 writer.WriteNumber(limit.Bytes);
             }
+
+            writer.WriteNumber(webhook.SplitAt.Position);
+            writer.WriteNumber(webhook.SplitAt.Part);
         }
     }
 
@@ -145,6 +148,7 @@ internal static class WebhookCodec
             Progress = ReadProgress(ref reader),
             IncludesRows = reader.Remaining > 0 && reader.ReadNumber("whether a webhook includes rows", 0, 1) == 1,
             PartLimits = ReadPartLimits(ref reader),
+            SplitAt = reader.Remaining > 0 ? ReadPart(ref reader) : default,
         };
     }
 
@@ -153,15 +157,16 @@ internal static class WebhookCodec
         var limits = new WebhookPartLimit[reader.Remaining > 0 ? reader.ReadCount("the number of part limits", 3) : 0];
         for (int i = 0; i < limits.Length; i++)
         {
-            limits[i] = new WebhookPartLimit(
-                reader.ReadNumber("a position", 0, long.MaxValue),
-                reader.ReadNumber("the number of a part", 0, long.MaxValue),
-                (int)reader.ReadNumber("the size of a part", 1, int.MaxValue)
-            );
+            (long position, long part) = ReadPart(ref reader);
+            int bytes = (int)reader.ReadNumber("the size of a part", 1, int.MaxValue);
+            limits[i] = new WebhookPartLimit(position, part, bytes);
         }
 
         return limits;
     }
+
+    private static (long Position, long Part) ReadPart(ref SqlByteReader reader) =>
+        (reader.ReadNumber("a position", 0, long.MaxValue), reader.ReadNumber("a part number", 0, long.MaxValue));
 
     private static WebhookChange.Report ReadReport(ref SqlByteReader reader)
     {

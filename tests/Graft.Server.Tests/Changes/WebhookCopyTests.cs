@@ -101,6 +101,25 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
+    public async Task A_body_limit_that_is_lowered_during_a_transaction_causes_no_duplicates()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartServerAsync();
+        using var mirror = new WebhookMirror(receiver);
+        using var rewound = new WebhookMirror(receiver);
+        receiver.BodyBytesMax = 20_000;
+        Array.ForEach([204, 204], receiver.Statuses.Enqueue);
+        await AddAsync(server, receiver, "\"rows\":false");
+
+        await ExecuteAsync(server, $"{Create}; {Fill}");
+        await mirror.AssertCatchesUpAsync(server, "big");
+
+        // An explicit position repeats the accepted parts too.
+        await server.Client.PostAsync("/api/v1/webhooks/resume?name=hook&from=0");
+        await rewound.AssertCatchesUpAsync(server, "big");
+    }
+
+    [Fact]
     public void A_webhook_without_limits_has_the_format_and_the_IDs_of_the_previous_release()
     {
         var webhook = new Webhook("h", "0", "", [], "");
