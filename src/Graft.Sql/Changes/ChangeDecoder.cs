@@ -126,7 +126,8 @@ internal sealed class ChangeDecoder
             After = hasNew ? ReadValues(ref reader) : null,
             ObjectType = kind == ChangeRecordKind.Schema ? reader.ReadText("the length of an object type") : null,
             Sql = kind == ChangeRecordKind.Schema ? reader.ReadText("the length of a statement") : null,
-            LegacyAlterTable = kind == ChangeRecordKind.Schema && reader.Rest.Span is [1, ..],
+            AlterMode =
+                kind == ChangeRecordKind.Schema && reader.Rest.Span is [var mode, ..] ? (AlterMode)mode : default,
         };
     }
 

@@ -107,7 +107,7 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         }
 
         (_next, Position) = (page.Next, page.Committed == 0 ? Position : page.Committed);
-        if (!isCopy && _options.IncludeRows && changes.FindIndex(IsReset) is >= 0 and var reset)
+        if (!isCopy && _options.IncludeRows && changes.FindIndex(NeedsCopy) is >= 0 and var reset)
         {
             // The copy replaces the reset's whole transaction. That commit must not become a resume point.
             long position = changes[reset].Position;
@@ -135,7 +135,8 @@ internal sealed class ChangeSubscription : IAsyncDisposable
         }
     }
 
-    private static bool IsReset(RowChange change) => change.Kind == RowChangeKind.Reset;
+    private static bool NeedsCopy(RowChange change) =>
+        change.Kind == RowChangeKind.Reset || change.AlterMode == AlterMode.LegacyWithForeignKeys;
 
     // Returns whether the page with the new scope continues the stream. One transaction must not be filtered in two
     // ways, because a page may begin in the middle of a record.

@@ -47,7 +47,13 @@ public sealed class RowChange
     /// Gets whether <see cref="Sql"/> must run under <c>PRAGMA legacy_alter_table=ON</c>, with foreign keys off, to
     /// have the same effect as in the cluster.
     /// </summary>
-    public bool LegacyAlterTable { get; init; }
+    public bool LegacyAlterTable
+    {
+        get => AlterMode != AlterMode.Default;
+        init => AlterMode = value ? AlterMode.Legacy : AlterMode.Default;
+    }
+
+    internal AlterMode AlterMode { get; init; }
 
     /// <summary>
     /// Gets the type of the object in a schema change: <c>table</c>, <c>index</c>, <c>view</c> or <c>trigger</c>. A

@@ -40,16 +40,16 @@ internal sealed class CapturedSchema
         SqlByteWriter writer,
         ReadOnlySpan<byte> type,
         ReadOnlySpan<byte> sql,
-        bool isLegacy = false
+        AlterMode mode = default
     )
     {
         int start = writer.Length;
         writer.WriteBlob(type);
         writer.WriteBlob(sql);
-        if (isLegacy)
+        if (mode != AlterMode.Default)
         {
             // Subscribers of version 0.3.0 ignore the rest of the record.
-            writer.WriteNumber(1);
+            writer.Write((byte)mode);
         }
 
         ChangeRecord.Frame(writer, start, ChangeRecordKind.Schema);

@@ -163,11 +163,11 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
     {
         SqlToken token = tokens[sql[tokens[3].Start] == (byte)'.' ? 4 : 2];
         SchemaObject? altered = before.Find(SqlTokenReader.NameOf(sql.Slice(token.Start, token.Length)).ToArray());
-        bool isLegacy = _rules.ExtendsRowChanges && _connection.Scalar("PRAGMA legacy_alter_table") is "1";
         if (altered is { } table)
         {
             SqlToken last = tokens[tokens.Count - 1];
-            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)], isLegacy);
+            AlterMode mode = ReadAlterMode(before, isRename: added.Count > 0);
+            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)], mode);
         }
 
         // A subscriber that didn't follow the table under its old name gets a reset.
@@ -181,19 +181,20 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
                 Add(former.Name, ChangeRecordKind.Renamed, renamed.Name);
             }
         }
+    }
 
-        // In legacy mode, a rename updates REFERENCES clauses only if foreign keys are on (renameTableFunc in alter.c).
-        // They are off in a copy, which therefore can't repeat that change.
-        if (isLegacy && added.Count > 0 && _connection.Scalar("PRAGMA foreign_keys") is "1")
+    private AlterMode ReadAlterMode(CapturedSchema before, bool isRename)
+    {
+        if (!_rules.ExtendsRowChanges || _connection.Scalar("PRAGMA legacy_alter_table") is not "1")
         {
-            foreach (SchemaObject child in _schema.DifferentFrom(before).Where(CapturedSchema.HasRows))
-            {
-                if (SqlText.Contains(child.Sql, "references"u8))
-                {
-                    Add(child.Name, ChangeRecordKind.Reset, []);
-                }
-            }
+            return AlterMode.Default;
         }
+
+        bool changesKeys =
+            isRename
+            && _connection.Scalar("PRAGMA foreign_keys") is "1"
+            && _schema.DifferentFrom(before).Any(static each => SqlText.Contains(each.Sql, "references"u8));
+        return changesKeys ? AlterMode.LegacyWithForeignKeys : AlterMode.Legacy;
     }
 
     // The rows of CREATE TABLE AS SELECT don't reach the hook (sqlite3EndTable in build.c).
@@ -207,9 +208,9 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         }
     }
 
-    private void AddSchema(byte[] table, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql, bool isLegacy = false)
+    private void AddSchema(byte[] table, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql, AlterMode mode = default)
     {
-        CapturedSchema.WriteRecord(_record, type, sql, isLegacy);
+        CapturedSchema.WriteRecord(_record, type, sql, mode);
         AddRecord(table, CapturedTable.Describe(table, hasRowId: false, []));
     }
 

@@ -52,6 +52,26 @@ public sealed class ChangeSchemaTests
         Assert.Equal((isLegacy, items), (changes[0].LegacyAlterTable, ChangeTesting.Text(changes)));
     }
 
+    // A subscriber without copies would discard rows that it never receives again.
+    [Fact]
+    public async Task A_legacy_rename_that_changes_foreign_keys_resets_no_table()
+    {
+        await using TestDatabase database = await ChangeTesting.OpenAsync();
+        await SnapshotTests.ExecuteAloneAsync(database, SqlWire.EncodeDropTableCascade(isOn: true));
+        await database.WriteAsync("CREATE TABLE p(id PRIMARY KEY, up REFERENCES p); CREATE TABLE c(p REFERENCES p)");
+        await using ChangeSubscription stream = await database.SubscribeAsync();
+        await using ChangeSubscription copy = database.Subscribe(new ChangeStreamOptions { IncludeRows = true });
+        using var mirror = new Mirror();
+        (await copy.DrainAsync()).ForEach(mirror.Apply);
+
+        await database.WriteAsync("PRAGMA legacy_alter_table=ON; ALTER TABLE p RENAME TO q");
+
+        Assert.Equal("'q'", await database.RowsAsync("SELECT [table] FROM pragma_foreign_key_list('c')"));
+        Assert.Equal("Schema p; Commit", await stream.TextAsync());
+        (await copy.DrainAsync()).ForEach(mirror.Apply);
+        await mirror.AssertEqualAsync(sql => database.QueryAsync(sql));
+    }
+
     [Theory]
     [InlineData(
         "CREATE TABLE t(id INTEGER /* x */ CONSTRAINT x PRIMARY KEY DESC, \"check\" DECIMAL(1, 2) DEFAULT 'x' "
