@@ -66,10 +66,10 @@ internal readonly record struct DiskBudget
     /// </summary>
     internal long DeletionBytes => Math.Min(Reserve / 16, FreeBytes / 2);
 
-    private long Reserve => Math.Min(ReserveMax, Math.Min(NodeDisk.TotalBytes, StateDisk.TotalBytes) / 10);
+    /// <summary>The uncertainty of the budget. The log and the journal each return only whole segments.</summary>
+    internal long Margin => Math.Min(SegmentBytes, Reserve * 2 / 5);
 
-    // The log and the journal each return only whole segments.
-    private long Margin => Math.Min(SegmentBytes, Reserve * 2 / 5);
+    private long Reserve => Math.Min(ReserveMax, Math.Min(NodeDisk.TotalBytes, StateDisk.TotalBytes) / 10);
 
     private long SnapshotBytes => StateBytes > 0 ? StateBytes : NewestBytes;
 

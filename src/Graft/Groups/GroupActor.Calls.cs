@@ -31,8 +31,8 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="LocalLog.BytesInMemory"/>
     internal long TailBytes => _log.BytesInMemory;
 
-    /// <inheritdoc cref="LocalLog.IsDiskFull"/>
-    internal bool IsDiskFull => _log.IsDiskFull;
+    /// <summary>Whether commands that add data are rejected for lack of disk space. Thread-safe.</summary>
+    internal bool IsDiskFull => _log.IsDiskFull || _leadership.Deferral.IsAtCapacity;
 
     /// <inheritdoc cref="LocalLog.LacksSpace"/>
     internal bool LacksSpace => _log.LacksSpace;

@@ -268,11 +268,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             DispatchReady(now);
         }
 
-        if (_writes.Space.Update(now))
-        {
-            _leadership.Deferral.CheckNow(now);
-        }
-
+        _writes.Space.Update(now);
         _writes.Propose(now);
         _reads.Begin(inputs.Reads, now);
         _writes.Expire(now);

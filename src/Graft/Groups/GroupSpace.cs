@@ -15,6 +15,9 @@ internal sealed class GroupSpace
     // How long reclaiming continues after a rejection, for the client's retry.
     private static readonly TimeSpan DemandTime = TimeSpan.FromSeconds(2);
 
+    // Deleting data doesn't shrink the state, so only the absence of rejections shows that new data fits again.
+    private static readonly TimeSpan CapacityTime = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly DiskGovernor _governor;
@@ -23,6 +26,7 @@ internal sealed class GroupSpace
     private readonly LocalLog _log;
     private readonly ApplyPipeline _apply;
     private readonly Snapshotter _snapshots;
+    private readonly LeadershipDeferral _deferral;
     private readonly IDiskStateMachine? _machine;
     private readonly IExecutingStateMachine? _executing;
     private readonly SpaceReclaimer _reclaimer;
@@ -35,6 +39,7 @@ internal sealed class GroupSpace
 
     // Since when executions have lacked space, or Never if the last one was admitted.
     private Instant _unfitSince = Instant.Never;
+    private Instant _atCapacityUntil = Instant.DistantPast;
     private long _logBytes;
     private (long Bytes, bool IsStaging) _measuredAfter;
 
@@ -45,12 +50,13 @@ internal sealed class GroupSpace
         LocalLog log,
         ApplyPipeline apply,
         Snapshotter snapshots,
+        LeadershipDeferral deferral,
         IDiskStateMachine? machine,
         GroupInbox inbox
     )
     {
         (_governor, _group, _core, _log, _apply, _snapshots) = (governor, group, core, log, apply, snapshots);
-        (_machine, _executing) = (machine, machine as IExecutingStateMachine);
+        (_deferral, _machine, _executing) = (deferral, machine, machine as IExecutingStateMachine);
         _reclaimer = new SpaceReclaimer(governor, group, core, log, apply, snapshots, machine);
         machine?.ReportShortagesTo(() => inbox.Post(now => RecordDemand(DiskPressure.Low, now)));
     }
@@ -65,13 +71,13 @@ internal sealed class GroupSpace
 
     /// <summary>Returns the time of the next check, unless another event triggers a turn first.</summary>
     internal Instant NextDeadline(Instant now) =>
-        _governor.Pressure == DiskPressure.None && !_reclaimer.IsTakingSnapshot ? Instant.Never
+        _governor.Pressure == DiskPressure.None && !_reclaimer.IsTakingSnapshot && !_deferral.IsAtCapacity
+            ? Instant.Never
         : _reported != DiskPressure.None && _reclaimer.ExpectsSpace(now) ? now + SpaceReclaimer.Interval
         : now + IdleInterval;
 
     /// <summary>Measures the disk, and reclaims space if the node needs any. Call in every turn.</summary>
-    /// <returns>Whether the disk has just begun to count as full.</returns>
-    internal bool Update(Instant now)
+    internal void Update(Instant now)
     {
         if (_core.Role != Role.Leader)
         {
@@ -92,7 +98,15 @@ internal sealed class GroupSpace
         _log.Pause(_core.Role == Role.Follower && (mayWait || (isShort && _reclaimer.IsTakingSnapshot)), now);
 
         // Under effects replication even deletions fill the log, so the space for a snapshot is never given up.
-        return _log.CheckSpace(!HoldsWrites && (isMachineFull || (_apply.ReplicatesEffects && _budget.IsShort)));
+        if (_log.CheckSpace(!HoldsWrites && (isMachineFull || (_apply.ReplicatesEffects && _budget.IsShort))))
+        {
+            _deferral.CheckNow(now);
+        }
+
+        if (_deferral.IsAtCapacity && (now >= _atCapacityUntil || FindGrowthMax(_budget.Margin) >= _budget.Margin))
+        {
+            _deferral.SetAtCapacity(false, now);
+        }
     }
 
     /// <summary>Starts reclaiming, because a request lacks space.</summary>
@@ -144,6 +158,13 @@ internal sealed class GroupSpace
         // Admitted effects may already be on the disk, and are then counted twice until they are applied.
         if (_admitted.Bytes == 0 && (now >= _unfitSince + WaitMax || !_reclaimer.ExpectsSpace(now)))
         {
+            // One oversized write doesn't make the disk full.
+            if (growthMax < Math.Min(growth, _budget.Margin / 2))
+            {
+                _atCapacityUntil = now + CapacityTime;
+                _deferral.SetAtCapacity(true, now);
+            }
+
             rejection = new RejectedException(
                 RejectReason.DiskFull,
                 growth <= growthMax

@@ -36,6 +36,7 @@ internal sealed class LeadershipDeferral(
     private readonly EntryClock _clock = new(services, settings, core, apply, electionTimeout);
     private bool _isAhead;
     private bool _isReported;
+    private volatile bool _isAtCapacity;
 
     /// <summary>The time of the last attempt by <see cref="HandOver"/> to transfer leadership.</summary>
     private Instant _deferredAt = Instant.DistantPast;
@@ -54,6 +55,22 @@ internal sealed class LeadershipDeferral(
 
     /// <summary>Whether this leader is busy with a long write, which a leadership transfer would abort.</summary>
     internal bool HasLongWrite { get; set; }
+
+    /// <summary>Whether the state can't grow on this node's disk, and a write was rejected. Thread-safe.</summary>
+    internal bool IsAtCapacity => _isAtCapacity;
+
+    private bool IsLowOnSpace => log.IsLowOnSpace || _isAtCapacity;
+
+    /// <summary>Sets <see cref="IsAtCapacity"/>, and schedules a check if that makes this node unfit.</summary>
+    internal void SetAtCapacity(bool isAtCapacity, Instant now)
+    {
+        if (isAtCapacity && !IsLowOnSpace)
+        {
+            CheckNow(now);
+        }
+
+        _isAtCapacity = isAtCapacity;
+    }
 
     /// <summary>Whether a leader that can't execute commands would transfer leadership in this turn.</summary>
     internal bool HasSuccessorToExecute(Instant now) =>
@@ -82,7 +99,7 @@ internal sealed class LeadershipDeferral(
             ? "it is not a voter"
         : apply.Halted is not null || poison.IsDelayingSuspect ? "its state machine has halted"
         : apply.IsRestoring || core.IsReceivingSnapshot ? "it is restoring its state"
-        : log.IsLowOnSpace ? "it is low on disk space"
+        : IsLowOnSpace ? "it is low on disk space"
         : core.Status(now) is { IsRepairing: true } ? "it is recovering lost log entries"
         : CompareClocks(now) < TimeSpan.Zero ? "its clock is ahead of the other voters' clocks"
         : null;
@@ -116,7 +133,7 @@ internal sealed class LeadershipDeferral(
     {
         (_isAhead, _isReported, _retryAt) = (false, false, Instant.DistantPast);
         _clock.Compare(now);
-        NextDeadline = apply.Halted is null && !log.IsLowOnSpace ? NextAttempt(now) : now + (electionTimeout * Pause);
+        NextDeadline = apply.Halted is null && !IsLowOnSpace ? NextAttempt(now) : now + (electionTimeout * Pause);
     }
 
     /// <summary>Transfers leadership if a check is due and this node is unfit.</summary>
@@ -145,7 +162,7 @@ internal sealed class LeadershipDeferral(
                 services.Events?.ClockIsAhead(settings.Group, _clock.Excess);
             }
 
-            if (HasLongWrite && log.IsLowOnSpace && !log.LacksSpace && _clock.Excess == TimeSpan.Zero)
+            if (HasLongWrite && IsLowOnSpace && !log.LacksSpace && _clock.Excess == TimeSpan.Zero)
             {
                 // The other nodes hold the same data and are probably as low on space. If each leader aborted the
                 // write, a long deletion could never free space.
@@ -154,7 +171,7 @@ internal sealed class LeadershipDeferral(
             else if (
                 apply.Halted is not null
                 || poison.IsDelayingSuspect
-                || log.IsLowOnSpace
+                || IsLowOnSpace
                 || _clock.Excess > TimeSpan.Zero
             )
             {

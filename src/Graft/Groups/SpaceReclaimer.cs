@@ -36,6 +36,7 @@ internal sealed class SpaceReclaimer(
     private Instant _cancelReadersAt = Instant.Never;
     private TimeSpan _retry = RetryMin;
     private DiskPressure _pressure;
+    private long _reclaimableBytes;
     private (long Bytes, EntryId Replaces)? _lease;
 
     /// <summary>Whether this group is taking a snapshot to free space.</summary>
@@ -73,7 +74,12 @@ internal sealed class SpaceReclaimer(
         bool hasCompacted = TryCompact(now);
         bool isFolding = TryFold(budget, now);
         ConsiderSnapshot(budget, budget.FreeBytes - admittedBytes - (isFolding ? budget.PendingBytes : 0), now);
-        if (hasCompacted || isFolding || snapshots.IsBusy || governor.HasLeases)
+
+        // A reader can block the fold indefinitely, and is canceled only under urgent pressure.
+        long reclaimable = machine?.ReclaimableBytes ?? 0;
+        bool expectsFold = isFolding && (_pressure == DiskPressure.Urgent || reclaimable != _reclaimableBytes);
+        _reclaimableBytes = reclaimable;
+        if (hasCompacted || expectsFold || snapshots.IsBusy || governor.HasLeases)
         {
             _settledAt = now + SettleTime;
         }

@@ -34,6 +34,6 @@ internal sealed record WritePath(
             Applier,
             Poison,
             Members,
-            new GroupSpace(Services.Disk, Settings.Group, Core, Log, Apply, Snapshots, Applier.OnDisk, Inbox)
+            new GroupSpace(Services.Disk, Settings.Group, Core, Log, Apply, Snapshots, Deferral, Applier.OnDisk, Inbox)
         );
 }

@@ -3,7 +3,7 @@ namespace Graft;
 /// <content>Checks of the quorum and the disk, for health reports.</content>
 public sealed partial class GraftGroup
 {
-    /// <inheritdoc cref="LocalLog.IsDiskFull"/>
+    /// <inheritdoc cref="GroupActor.IsDiskFull"/>
     internal bool IsDiskFull => _actor.IsDiskFull;
 
     /// <summary>

@@ -110,6 +110,58 @@ public sealed class FiniteDiskTests
             await cluster.WriteAsync(FiniteDiskCluster.Insert(8));
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_database_that_cannot_grow_is_reported_as_a_full_disk_until_there_is_space(bool deletes) =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [400], async cluster =>
+        {
+            await Assert.ThrowsAsync<RejectedException>(() => cluster.FillAsync(400));
+            await cluster.WaitAsync(5);
+            Assert.True((await cluster.Database.Group.StatusAsync()).Disk.IsFull);
+
+            if (deletes)
+            {
+                await cluster.WriteAsync("DELETE FROM t WHERE id <= 40");
+            }
+            else
+            {
+                cluster.LeaveFree("a", 400);
+            }
+
+            await cluster.WaitAsync(deletes ? 30 : 1);
+            Assert.False((await cluster.Database.Group.StatusAsync()).Disk.IsFull);
+        });
+
+    [Fact]
+    public void A_leader_whose_database_cannot_grow_transfers_leadership() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [400, 4000, 4000], static async cluster =>
+        {
+            await cluster.WaitAsync(10);
+            await Assert.ThrowsAsync<RejectedException>(() => cluster.FillAsync(400));
+
+            await cluster.WaitAsync(2);
+
+            Assert.False(cluster.Database.Group.IsLeader);
+            await cluster.WriteAsync(FiniteDiskCluster.Insert(4));
+        });
+
+    [Fact]
+    public void Rejections_do_not_wait_for_a_fold_that_an_idle_transaction_blocks() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [400], static async cluster =>
+        {
+            await cluster.FillAsync(32);
+            await using SqlTransaction reader = await cluster.Database.BeginAsync(cancellation: None);
+            await reader.ExecuteAsync(TestDatabase.Request("SELECT n FROM t WHERE id = 1"), None);
+            await cluster.OverwriteAsync(32, 4, totalUnits: 32);
+            await cluster.Database.QueryAsync(new SqlQuery([new SqlStatement("SELECT 1")]), cancellation: None);
+            Task limit = cluster.WaitAsync(3);
+
+            await Assert.ThrowsAsync<RejectedException>(() => cluster.WriteAsync(FiniteDiskCluster.Insert(100)));
+
+            Assert.False(limit.IsCompleted);
+        });
+
     [Fact]
     public void A_disk_with_nothing_to_reclaim_causes_no_snapshots_and_recovers_once_space_is_added() =>
         FiniteDiskCluster.Play(ReplicationMode.Effects, [400], static async cluster =>
