@@ -72,6 +72,7 @@ public sealed class ReportedOutcomeTests : IDisposable
             (["INSERT INTO t VALUES ('ada')"], 7, "NOT applied"),
             (["INSERT INTO t VALUES ('ada')", "INSERT INTO t VALUES ('bob')"], 7, "PARTIAL"),
             (["INSERT INTO t VALUES ('eve')", "INSERT INTO t VALUES ('ada')"], 7, "unless"),
+            (["INSERT OR FAIL INTO t VALUES ('joe'), ('ada')"], 7, "RAISE(FAIL)"),
             (["INSERT INTO t VALUES (1) RETURNING zeroblob(300000)"], 9, "too large"),
         ];
 

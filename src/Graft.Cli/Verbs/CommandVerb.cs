@@ -71,14 +71,12 @@ internal static class CommandVerb
                 cancellation
             );
             return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
-                FailureMap.OfSql(
-                    failure,
-                    failure.Item >= 0 ? statements[failure.Item].Sql : "",
-                    response.Refusal is null && !isAtomic && response.Results.Any(result => result is not SqlFailure)
-                        ? Outcome.Partial
-                        : Outcome.NotApplied
-                )
-            );
+            {
+                string sql = failure.Item >= 0 ? statements[failure.Item].Sql : "";
+                return isAtomic
+                    ? FailureMap.OfSql(failure, sql, Outcome.NotApplied)
+                    : FailureMap.OfStatements(response, failure, sql);
+            });
         });
     }
 

@@ -20,14 +20,13 @@ internal static class WriteLookup
     /// <summary>Describes a SQL error of a request that may or may not have been a transaction.</summary>
     internal static Failure Describe(SqlAnswer response, SqlFailure failure)
     {
-        if (response.Refusal is not null || response.Results.All(static result => result is SqlFailure))
-        {
-            return FailureMap.OfSql(failure, "", Outcome.NotApplied);
-        }
+        Failure error = FailureMap.OfStatements(response, failure, "");
 
         // A transaction ends at its first error.
-        return response.Results.SkipLast(1).Any(static result => result is SqlFailure)
-            ? FailureMap.OfSql(failure, "", Outcome.Partial)
+        return
+            error.Outcome == Outcome.NotApplied
+            || response.Results.SkipLast(1).Any(static result => result is SqlFailure)
+            ? error
             : FailureMap.OfSql(failure, "", Outcome.None) with
             {
                 Facts =
