@@ -268,9 +268,11 @@ internal sealed class PageStore : IDisposable
         {
             _maintenance.RequestFold(cancelsPins);
         }
+#pragma warning disable CA1031 // The store has reported the failure, and the writer's next call throws it.
         catch (Exception) when (!_parts.Health.IsUsable)
+#pragma warning restore CA1031
         {
-            // An inline store has failed. It has reported the failure, and the writer's next call throws it.
+            // Only an inline store does the work on this thread.
         }
     }
 

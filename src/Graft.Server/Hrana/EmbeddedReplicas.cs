@@ -29,16 +29,20 @@ internal static class EmbeddedReplicas
             {
                 Get = static _ => throw new RequestRefusedException(Unsupported),
             },
-            new Route("/sync/", RequiredPermission.Nothing, IsPrefix: true) { Get = RejectFrames, Post = RejectFrames },
-            new Route(CallPrefix, RequiredPermission.Nothing, IsPrefix: true) { Post = RejectCall },
+            new Route("/sync/", RequiredPermission.Nothing, IsPrefix: true)
+            {
+                Get = RejectFramesAsync,
+                Post = RejectFramesAsync,
+            },
+            new Route(CallPrefix, RequiredPermission.Nothing, IsPrefix: true) { Post = RejectCallAsync },
         ];
 
     // The client takes status 400 for the end of a generation, and retries after a 5xx status.
-    private static Task RejectFrames(RequestContext exchange) =>
+    private static Task RejectFramesAsync(RequestContext exchange) =>
         throw new RequestRefusedException(StatusCodes.Status404NotFound, Unsupported);
 
     // Status 12 is UNIMPLEMENTED.
-    private static Task RejectCall(RequestContext exchange)
+    private static Task RejectCallAsync(RequestContext exchange)
     {
         Failures.EndConnection(exchange.Http);
         exchange.Response.ContentType = "application/grpc-web+proto";

@@ -76,6 +76,7 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
         )
         {
             RedirectStandardOutput = true,
+            UseShellExecute = false,
         };
 
         using Process node = Process.Start(start)!;

@@ -52,8 +52,8 @@ public sealed class StoreThreadTests
 
         // Without further calls, the store's thread catches up.
         store.BeginFlush();
-        Poll.Until(() => store.Durable.Value == version);
-        Poll.Until(() => store.Sizes.JournalBytes < 30 * PageSize);
+        await Poll.UntilAsync(() => store.Durable.Value == version);
+        await Poll.UntilAsync(() => store.Sizes.JournalBytes < 30 * PageSize);
         Assert.Null(store.Failure);
 
         Task ReadUntilDoneAsync(PinKind kind) =>
