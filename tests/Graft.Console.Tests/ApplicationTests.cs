@@ -7,6 +7,8 @@ namespace Graft.Pages.Tests;
 /// <summary>Tests the Application page, with recorded responses of a <c>graft run</c> node.</summary>
 public sealed class ApplicationTests(Browser browser)
 {
+    private const string Cart = "database=data%2Fcart.db";
+
     private const string Program = """
         {"name":"site","leader":"n2","default_database":"shop.db","directories":["data"],"entries":4,"bytes":9000,
          "databases":[{"name":"shop.db","bytes":4096},{"name":"data/cart.db","bytes":4096}],"restoring":false,
@@ -34,6 +36,15 @@ public sealed class ApplicationTests(Browser browser)
         await visit.Page.RouteAsync("**/api/v1/program", static route => route.FulfillAsync(new() { Body = Program }));
         await visit.Page.RouteAsync("**/api/v1/program/output*", static route =>
             route.FulfillAsync(new() { Body = $"<b>listening</b> {new Uri(route.Request.Url).Query}" })
+        );
+
+        // The test server's only database stands in for the application's, whose names it would reject.
+        await visit.Page.RouteAsync(
+            static url => url.Contains(Cart, StringComparison.Ordinal),
+            static route =>
+                route.ContinueAsync(
+                    new() { Url = route.Request.Url.Replace(Cart, "database=:node:", StringComparison.Ordinal) }
+                )
         );
         ILocator Region(string name) => visit.Page.GetByRole(AriaRole.Region, new() { Name = name, Exact = true });
 
