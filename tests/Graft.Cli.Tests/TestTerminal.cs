@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -40,8 +39,9 @@ internal sealed partial class TestTerminal
 
     /// <summary>Runs graft and asserts its exit code.</summary>
     /// <remarks>
-    /// If the code requires a real cluster's response, the timeout defaults to the hang limit. The command's short,
-    /// fixed waits for a member are followed by an attempt with that timeout.
+    /// If the code requires a real cluster's response, the timeout only guards against a hang. The command's short,
+    /// fixed waits for a member are followed by an attempt with that timeout. It stays below half of a session's
+    /// lifetime, because the client would otherwise open a session for each write, which it doesn't by default.
     /// </remarks>
     internal async Task<TestTerminal> ExpectAsync(int code, params string[] typed)
     {
@@ -51,8 +51,7 @@ internal sealed partial class TestTerminal
         {
             terminal = terminal with
             {
-                Variable = name =>
-                    Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? HangLimit.Argument : null),
+                Variable = name => Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? "4m" : null),
             };
         }
 
