@@ -49,7 +49,7 @@ internal sealed partial class NodeRuntime
         // groups running meanwhile.
         lock (_creationGate)
         {
-            if (Find(id) is { } made || IsDeleted(id) || _setup!(id) is not { } known)
+            if (Find(id) is { } made || IsDeleted(id) || _setup?.Invoke(id) is not { } known)
             {
                 return Find(id);
             }
@@ -110,7 +110,7 @@ internal sealed partial class NodeRuntime
                     group.Bootstrap(members, isLeading);
                 }
             }
-            else if (!IsDeleted(id))
+            else if (_setup is not null && !IsDeleted(id))
             {
                 Events?.Noted(
                     id,

@@ -236,7 +236,6 @@ internal sealed partial class NodeRuntime : INodeFailure
         long entryMemoryMax = EntryMemory.DefaultBytesMax
     )
     {
-        _setup = setup;
         Meters.LinkOf = peers.LinkOf;
         EnsureLogDurable();
         SortedDictionary<GroupId, RestoredState> restored = new(_bootstrapped);
@@ -321,6 +320,9 @@ internal sealed partial class NodeRuntime : INodeFailure
                     );
                 }
             }
+
+            // Only now may groups be created empty. If the loop throws, some groups in the log haven't been added.
+            _setup = setup;
         }
     }
 
