@@ -6,6 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Tests;
 
 /// <summary>An application callback that throws aborts neither the actor's turn nor the process.</summary>
+/// <remarks>One test listens to the telemetry of every node in the process, so no other test may run with it.</remarks>
+[CollectionDefinition(nameof(CallbackTests), DisableParallelization = true)]
+[Collection(nameof(CallbackTests))]
 public sealed class CallbackTests
 {
     [Fact]

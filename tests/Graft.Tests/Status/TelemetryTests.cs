@@ -5,6 +5,8 @@ using Graft.Storage;
 
 namespace Graft.Tests;
 
+// Activity listeners are process-wide, and would disturb the tests that count allocations.
+[Collection(nameof(CallbackTests))]
 public sealed class TelemetryTests
 {
     private const string InGroup = "graft.group=g1";
