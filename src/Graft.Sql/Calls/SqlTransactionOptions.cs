@@ -53,6 +53,17 @@ public sealed record SqlTransactionOptions
     public bool IsDeferred { get; init; }
 
     /// <summary>
+    /// Whether the transaction waits for the cluster's write lock when it begins, like <c>BEGIN IMMEDIATE</c> in
+    /// SQLite. Other writes then wait for the transaction, so that its commit has no conflict.
+    /// </summary>
+    /// <remarks>
+    /// If the wait times out, the transaction fails to begin with <c>SQLITE_BUSY</c>. A transaction that keeps others
+    /// waiting for longer than the cluster's <c>write-lock</c> setting loses the lock and continues optimistically. The
+    /// option is ignored if that setting is zero, and for read-only transactions and accounts.
+    /// </remarks>
+    public bool TakesWriteLock { get; init; }
+
+    /// <summary>
     /// Whether a remote client submits the commit with its own credentials, so that the command doesn't name the
     /// account.
     /// </summary>
