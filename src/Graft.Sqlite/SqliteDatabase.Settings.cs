@@ -115,6 +115,54 @@ public sealed partial class SqliteDatabase
         );
     }
 
+    /// <summary>Returns a setting's value as of this node's applied log; zero if it is off or unsupported.</summary>
+    /// <param name="setting">The setting.</param>
+    public TimeSpan GetClusterSetting(ClusterSetting setting)
+    {
+        ArgumentNullException.ThrowIfNull(setting);
+        return Machine.ClusterSettings?[setting] ?? TimeSpan.Zero;
+    }
+
+    /// <summary>Changes a setting on all nodes, at the same log position.</summary>
+    /// <param name="setting">The setting.</param>
+    /// <param name="value">The new value. Zero turns the setting off.</param>
+    /// <param name="options">The deadline and session.</param>
+    /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
+    /// <returns>The log position of the change.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside the setting's range.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The cluster replicates statements, or a member runs a release without the setting. Nothing was changed.
+    /// </exception>
+    /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
+    /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    public async ValueTask<LogIndex> SetClusterSettingAsync(
+        ClusterSetting setting,
+        TimeSpan value,
+        WriteOptions options = default,
+        CancellationToken cancellation = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(setting);
+        byte[] command = setting.EncodeCommand(value);
+        await AgreeBeforeAsync(options.Timeout, cancellation);
+        if (Machine.ClusterSettings is null)
+        {
+            await CatchUpAsync(cancellation);
+        }
+
+        if (Machine.ClusterSettings is not null)
+        {
+            WriteResult written = await Group.WriteOwnedAsync(command, options, cancellation);
+            if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)
+            {
+                return written.Index;
+            }
+        }
+
+        throw new InvalidOperationException($"{setting.Unsupported}.");
+    }
+
     /// <summary>
     /// Keeps proposing this node's engine until the cluster has agreed on one. A server must call this method, because
     /// remote clients cannot propose an engine.

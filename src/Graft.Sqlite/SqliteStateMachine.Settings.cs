@@ -121,6 +121,9 @@ public sealed partial class SqliteStateMachine
     internal bool? DropTableCascade =>
         EngineConfig.Current.Rules.DropsWithoutCascade ? _replica?.Settings?.DropTableCascade : null;
 
+    /// <inheritdoc cref="ReplicaServices.ClusterSettings"/>
+    internal ClusterSettings? ClusterSettings => _services.ClusterSettings;
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

@@ -7,12 +7,13 @@ namespace Graft.Architecture.Tests;
 public sealed class PublicMemberTests
 {
     // The only members of an inner project that applications use: the embedded database, its replication mode,
-    // and row changes.
+    // its settings and row changes.
     private static readonly string[] EmbeddedApi =
     [
         "Graft.Sqlite.SqliteDatabase.",
         "Graft.Sqlite.ChangeRetention",
         "Graft.Sqlite.ChangeStream",
+        "Graft.Sqlite.ClusterSetting",
         "Graft.Sqlite.RowChange",
         "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",

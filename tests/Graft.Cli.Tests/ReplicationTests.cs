@@ -54,6 +54,48 @@ public sealed class ReplicationTests : IDisposable
     }
 
     [Fact]
+    public async Task An_existing_cluster_has_no_write_time_limit_until_it_is_set()
+    {
+        await using GraftServer server = await StartAsync(static _ => { });
+
+        TestTerminal refused = await RunAsync(server, 6, "configuration", "set", "write-time-limit=1m");
+        await RunAsync(server, 0, "configuration", "set", "replication=effects", "--yes");
+        await RunAsync(server, 2, "configuration", "set", "write-time-limit=2d");
+        TestTerminal set = await RunAsync(server, 0, "configuration", "set", "write-time-limit=1.5m");
+        await RunAsync(server, 0, "configuration", "set", "write-lock=250ms");
+        TestTerminal after = await RunAsync(server, 0, "configuration", "--json");
+
+        Assert.Contains("requires effects replication", refused.Talk, StringComparison.Ordinal);
+        Assert.StartsWith("write-time-limit: 90s (before: 0s)", set.Out, StringComparison.Ordinal);
+        Assert.Contains("\"WriteTimeLimit\":\"90s\",\"WriteLock\":\"0.25s\"", after.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_new_cluster_has_a_write_time_limit()
+    {
+        await using GraftServer server = await StartAsync(static options =>
+            options.Replication = ReplicationMode.Effects
+        );
+
+        TestTerminal shown = await RunAsync(server, 0, "configuration", "--json");
+
+        Assert.Contains("\"WriteTimeLimit\":\"60s\"", shown.Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("write-time-limit=0", true)]
+    [InlineData("write-time-limit=1000", false)]
+    [InlineData("", false)]
+    public void Doctor_names_a_setting_that_is_off(string settings, bool isNamed) =>
+        Assert.Equal(
+            isNamed,
+            $"{Check(new NodeVitals { ClusterSettings = settings })}".Contains(
+                "set write-time-limit=60s",
+                StringComparison.Ordinal
+            )
+        );
+
+    [Fact]
     public async Task A_leader_that_reports_no_mode_gets_no_request()
     {
         await using GraftServer server = await StartAsync(static options =>

@@ -27,29 +27,14 @@ internal static class DropTableCascade
         NodeVitals? leader = await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation);
         if (leader?.DropTableCascade is not { } before)
         {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, $"this cluster doesn't support the setting {Key}")
-                {
-                    Facts = ["the state machine must be SQLite, and all members must run Graft 0.3.0 or later"],
-                    Outcome = Outcome.NotApplied,
-                    Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
-                }
+            throw ClusterSettingCalls.Unsupported(
+                run,
+                Key,
+                "the state machine must be SQLite, and all members must run Graft 0.3.0 or later"
             );
         }
 
-        byte[] command = SqlWire.EncodeDropTableCascade(isOn);
-        SqlAnswer answer = await connection.CallAsync(
-            CallKind.Write,
-            async (client, cancel) => SqlWire.DecodeAnswer((await client.WriteAsync(command, default, cancel)).Answer),
-            cancellation
-        );
-        if (answer.Refusal is { } refusal)
-        {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied }
-            );
-        }
-
+        await ClusterSettingCalls.WriteAsync(connection, SqlWire.EncodeDropTableCascade(isOn), cancellation);
         string effect = isOn
             ? "while foreign keys are on, DROP TABLE deletes or changes the rows that reference the table"
             : "DROP TABLE leaves the rows of other tables unchanged";

@@ -1,3 +1,5 @@
+using Graft.Sqlite;
+
 namespace Graft.Cli;
 
 /// <summary>Reports the alarms of effects replication, and recommends that mode to a cluster that can switch.</summary>
@@ -43,6 +45,29 @@ internal static class ReplicationChecks
                     $"{node} refuses a write that has repeatedly crashed the node",
                     refusal,
                     Help
+                );
+            }
+        }
+
+        if (
+            !ArchiveChecks.HasProgram(reports)
+            && reports
+                .Select(static each => ClusterSettingCalls.Of(each.Report.Vitals))
+                .FirstOrDefault(static each => each is not null)
+                is { } settings
+        )
+        {
+            foreach (
+                ClusterSetting off in ClusterSetting.All.Where(each =>
+                    settings[each] == TimeSpan.Zero && each.Initial > TimeSpan.Zero
+                )
+            )
+            {
+                checks.Add(
+                    CheckLevel.Ok,
+                    $"{off.Key} is off: {off.WhenOff}",
+                    "to use the default of new clusters:",
+                    off.EnableCommand + commandSuffix
                 );
             }
         }

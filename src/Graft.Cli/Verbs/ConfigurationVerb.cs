@@ -7,6 +7,8 @@ namespace Graft.Cli;
 /// <summary><c>graft configuration</c>. For compatibility, the configuration is always shown as JSON.</summary>
 internal static class ConfigurationVerb
 {
+    private static IEnumerable<string> DurationKeys => ClusterSetting.All.Select(static each => each.Key);
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         GraftVerb verb = verbs.Calling(
@@ -15,8 +17,8 @@ internal static class ConfigurationVerb
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =
                 [
-                    "The membership (see graft member) and four settings apply to the whole cluster.",
-                    "Those settings are named time-zone, drop-table-cascade, replication and changes.",
+                    "The membership (see graft member) and these settings apply to the whole cluster:",
+                    $"time-zone, drop-table-cascade, replication, changes, {string.Join(", ", DurationKeys)}.",
                     "All other settings are specific to each node, and are read at startup. To list a",
                     "node's settings, run graft config explain --node.",
                 ],
@@ -44,6 +46,7 @@ internal static class ConfigurationVerb
                 .Select(static each => $"{each.Key}="),
         ]);
         setting.CompletionSources.Add($"{DropTableCascade.Key}=", $"{ClusterChangeRetention.Key}=");
+        setting.CompletionSources.Add([.. DurationKeys.Select(static key => $"{key}=")]);
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "For replication: print the plan and change nothing",
@@ -76,6 +79,8 @@ internal static class ConfigurationVerb
                 "writes temporarily, and you can't switch back. See graft help replication-modes.",
                 "With changes=on, the cluster retains row changes for 24 hours, up to 1 GiB.",
                 "Setting changes=off discards the retained changes. See graft help row-changes.",
+                "The settings write-time-limit and write-lock limit how long a write and a",
+                "transaction may keep other writers waiting. Each takes a duration, or 0 for off.",
                 "All other settings are specific to each node and are read at startup, so you can",
                 "correct them even if the cluster has no quorum. To change such a setting,",
                 "reconfigure and restart one node at a time.",
@@ -117,6 +122,11 @@ internal static class ConfigurationVerb
                 return ClusterChangeRetention.SetAsync(run, connection, limits, cancellation);
             }
 
+            if (parts is [_, var duration] && ClusterSetting.Find(parts[0]) is { } replicated)
+            {
+                return ClusterSettingCalls.SetAsync(run, connection, replicated, duration, cancellation);
+            }
+
             Setting found =
                 (parts.Length == 2 ? SettingCatalog.Find(parts[0]) : null) is { } known
                 && known.Use.HasFlag(SettingUse.Nodes)
@@ -136,6 +146,7 @@ internal static class ConfigurationVerb
                                     .Select(static each => each.Key)
                                     .Append(DropTableCascade.Key)
                                     .Append(ClusterChangeRetention.Key)
+                                    .Concat(DurationKeys)
                             )
                                 is { Length: > 0 } near
                                 ? [$"did you mean: {string.Join(", ", near)}"]
@@ -173,7 +184,8 @@ internal static class ConfigurationVerb
                 leader?.TimeZone ?? "",
                 leader?.DropTableCascade,
                 leader?.ReplicatesEffects,
-                ClusterChangeRetention.Of(leader)
+                ClusterChangeRetention.Of(leader),
+                ClusterSettingCalls.Of(leader)
             )
         );
         return 0;
@@ -185,7 +197,8 @@ internal static class ConfigurationVerb
         string timeZone = "",
         bool? dropTableCascade = null,
         bool? replicatesEffects = null,
-        ChangeRetention? changes = null
+        ChangeRetention? changes = null,
+        ClusterSettings? settings = null
     ) =>
         JsonText.Of(
             json =>
@@ -220,6 +233,16 @@ internal static class ConfigurationVerb
                 if (replicatesEffects is { } effects)
                 {
                     json.WriteString("Replication", ReplicationModeNames.Of(effects));
+                }
+
+                foreach (ClusterSetting each in settings is null ? [] : ClusterSetting.All)
+                {
+                    json.WriteString(
+                        string.Concat(
+                            each.Key.Split('-').Select(static word => char.ToUpperInvariant(word[0]) + word[1..])
+                        ),
+                        ClusterSetting.Format(settings![each])
+                    );
                 }
 
                 if (changes is not null)

@@ -103,6 +103,9 @@ public sealed record NodeVitals
     /// </summary>
     internal bool? ReplicatesEffects { get; init; }
 
+    /// <summary>The replicated durations, as <c>name=milliseconds</c> pairs. Empty if they are unsupported.</summary>
+    internal string ClusterSettings { get; init; } = "";
+
     /// <summary>Structural damage that is in the database on all nodes. Empty if none is known.</summary>
     internal string Damage { get; init; } = "";
 
@@ -303,6 +306,7 @@ public sealed record NodeVitals
             ProgramFailure,
             ProgramRoots,
             ProgramFileProblem,
+            ClusterSettings,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -449,6 +453,7 @@ public sealed record NodeVitals
             FirstText + 17 => vitals with { ProgramFailure = text },
             FirstText + 18 => vitals with { ProgramRoots = text },
             FirstText + 19 => vitals with { ProgramFileProblem = text },
+            FirstText + 20 => vitals with { ClusterSettings = text },
             _ => vitals,
         };
 

@@ -11,6 +11,16 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
     private const string DropTableCascade = "drop_table_cascade";
     private const string Changes = "changes";
 
+    /// <summary>Returns the value of each <see cref="ClusterSetting"/>; null if they are unsupported.</summary>
+    internal static JsonObject? Describe(ClusterSettings? settings) =>
+        settings is null
+            ? null
+            : new JsonObject(
+                ClusterSetting.All.Select(each =>
+                    KeyValuePair.Create(each.HttpName, (JsonNode?)ClusterSetting.Format(settings[each]))
+                )
+            );
+
     internal async Task ChangeAsync(RequestContext exchange)
     {
         JsonProperty[] members = JsonTree.ReadObject(await exchange.ReadBodyAsync()) is { } body
@@ -22,11 +32,22 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
             return;
         }
 
+        if (
+            members is [var only]
+            && ClusterSetting.All.FirstOrDefault(each => each.HttpName == only.Name) is { } setting
+        )
+        {
+            await SetAsync(exchange, setting, only.Value);
+            return;
+        }
+
         if (members is not [{ Name: DropTableCascade, Value.ValueKind: JsonValueKind.True or JsonValueKind.False }])
         {
             throw new RequestRefusedException(
                 $$"""the body must be {"{{DropTableCascade}}":true} or {"{{DropTableCascade}}":false}"""
                     + $$""", or {"{{Changes}}":…}"""
+                    + ", or contain one of "
+                    + string.Join(", ", ClusterSetting.All.Select(static each => each.HttpName))
             );
         }
 
@@ -63,8 +84,34 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
             throw new RequestRefusedException(StatusCodes.Status409Conflict, ChangeErrors.NeedsEffects);
         }
 
+        await WriteAsync(
+            exchange,
+            SqlWire.EncodeChangeRetention(retention),
+            Changes,
+            ChangeRetentionJson.Of(retention)
+        );
+    }
+
+    private async Task SetAsync(RequestContext exchange, ClusterSetting setting, JsonElement json)
+    {
+        if (!GoDuration.TryParse(json.GetRawText().Trim('"'), out TimeSpan value) || !setting.Accepts(value))
+        {
+            throw new RequestRefusedException($"{setting.HttpName} must be {setting.Range}, such as \"30s\"");
+        }
+
+        await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        if (database.Machine?.ClusterSettings is null)
+        {
+            throw new RequestRefusedException(StatusCodes.Status409Conflict, setting.Unsupported);
+        }
+
+        await WriteAsync(exchange, setting.EncodeCommand(value), setting.HttpName, ClusterSetting.Format(value));
+    }
+
+    private async Task WriteAsync(RequestContext exchange, byte[] command, string name, JsonNode? value)
+    {
         WriteResult written = await cluster.Group.WriteAsync(
-            machine.WithSender(SqlWire.EncodeChangeRetention(retention), exchange.Caller.Sender),
+            database.Machine!.WithSender(command, exchange.Caller.Sender),
             new WriteOptions { Timeout = exchange.Timeout },
             exchange.Aborted
         );
@@ -78,11 +125,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
             );
         }
 
-        var response = new JsonObject
-        {
-            [Changes] = ChangeRetentionJson.Of(retention),
-            ["index"] = written.Index.Value,
-        };
+        var response = new JsonObject { [name] = value, ["index"] = written.Index.Value };
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 

@@ -274,6 +274,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                     ["drop_table_cascade"] = machine.DropTableCascade,
                     ["replication"] = ReplicationModeNames.Of(machine.Replication),
                     ["changes"] = OfChanges(machine),
+                    ["settings"] = SettingsApi.Describe(machine.ClusterSettings),
                 }
                 : null,
             ["transactions"] = vitals.Database.Machine?.OpenTransactions is { } transactions

@@ -64,6 +64,7 @@ internal sealed class NodeHealthCollector : IDisposable
             Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
             TimeZone = Database.Machine?.TimeZone?.Name ?? "",
             DropTableCascade = Database.Machine?.DropTableCascade,
+            ClusterSettings = Database.Machine?.ClusterSettings?.ToText() ?? "",
             ReplicatesEffects =
                 Database.Machine is { } machine && !status.IsWitness
                     ? machine.Replication == ReplicationMode.Effects

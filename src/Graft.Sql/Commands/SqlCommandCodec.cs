@@ -192,7 +192,7 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind ReadKind(
         ReadOnlyMemory<byte> command,
         out ReadOnlyMemory<byte> body,
-        SqlCommandKind last = SqlCommandKind.Webhooks
+        SqlCommandKind last = SqlCommandKind.Setting
     )
     {
         var reader = new SqlByteReader(command);

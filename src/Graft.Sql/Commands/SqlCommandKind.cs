@@ -64,6 +64,9 @@ internal enum SqlCommandKind : byte
     /// <summary>Changes a webhook, or records the progress of webhooks.</summary>
     Webhooks = 21,
 
+    /// <summary>Changes a <see cref="ClusterSetting"/>.</summary>
+    Setting = 22,
+
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
     /// removed before the kind is read, so the value is outside the range of the other kinds.

@@ -118,6 +118,7 @@ public static class SqlWire
                     or SqlCommandKind.ChangeRetention
                     or SqlCommandKind.ExpireChanges
                     or SqlCommandKind.Webhooks
+                    or SqlCommandKind.Setting
         );
 
     /// <summary>Returns whether a command changes accounts.</summary>
@@ -311,6 +312,8 @@ public static class SqlWire
                     : "set retention of row changes",
                 SqlCommandKind.ExpireChanges => "delete expired row changes",
                 SqlCommandKind.Webhooks => "change a webhook or record its progress",
+                SqlCommandKind.Setting when ClusterSetting.ReadCommand(body) is var (setting, value) =>
+                    $"set {setting.Key} to {ClusterSetting.Format(value)}",
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
                     + (isFirst ? " unless already set" : ""),

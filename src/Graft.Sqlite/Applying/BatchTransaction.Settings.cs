@@ -45,6 +45,20 @@ internal sealed partial class BatchTransaction
         return _executor.DoneResult();
     }
 
+    private byte[] ChangeSetting(ReadOnlyMemory<byte> body)
+    {
+        (ClusterSetting setting, TimeSpan value) = ClusterSetting.ReadCommand(body);
+        if (!ReplicatesEffects)
+        {
+            return _executor.RefuseUnread(setting.Unsupported);
+        }
+
+        Open();
+        var before = ClusterSettings.Parse(session.Setting(ClusterSettings.RowName));
+        session.SetSetting(ClusterSettings.RowName, before.With(setting, value).ToText());
+        return _executor.DoneResult();
+    }
+
     private byte[] Agree(ReadOnlyMemory<byte> body)
     {
         Fingerprint proposed = SqlCommandCodec.ReadFingerprint(body);

@@ -99,6 +99,7 @@ internal sealed partial class BatchTransaction(
                 : kind == SqlCommandKind.ChangeRetention ? SetChangeRetention(body, at)
                 : kind == SqlCommandKind.ExpireChanges ? ExpireChanges(body, at)
                 : kind == SqlCommandKind.Webhooks ? ChangeWebhooks(body)
+                : kind == SqlCommandKind.Setting ? ChangeSetting(body)
                 : kind == SqlCommandKind.Offer ? Offer(body)
                 : kind == SqlCommandKind.Renew ? Renew(body)
                 : kind == SqlCommandKind.LoadRun ? RunLoaded(body, at)

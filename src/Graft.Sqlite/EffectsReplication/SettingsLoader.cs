@@ -146,6 +146,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
             Setting(connection, WriterSession.DropTableCascadeSetting) == "1",
             ChangeTable.ReadRetention(connection)
         );
+        services.ClusterSettings = ClusterSettings.Parse(Setting(connection, ClusterSettings.RowName));
         services.Webhooks.Read(connection);
         config.Read(connection);
         pin.ThrowIfFailed();

@@ -159,6 +159,7 @@ internal sealed record SqlRules
         MarksCheapCommits = true,
         ReleasedAs = null,
         ExtendsRowChanges = true,
+        HasClusterSettings = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
@@ -545,9 +546,13 @@ internal sealed record SqlRules
     /// <summary>Row changes describe renames in full, and webhooks can have size limits and copies of rows.</summary>
     public bool ExtendsRowChanges { get; init; }
 
+    /// <summary>Each <see cref="ClusterSetting"/> can be set, and all members support what it enables.</summary>
+    public bool HasClusterSettings { get; init; }
+
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        AllowsEffects ? SqlCommandKind.Webhooks
+        HasClusterSettings ? SqlCommandKind.Setting
+        : AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction
         : AgreesOnTimeZone ? SqlCommandKind.TimeZone

@@ -109,6 +109,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
                 or SqlCommandKind.DropTableCascade
                 or SqlCommandKind.ChangeRetention
                 or SqlCommandKind.Webhooks
+                or SqlCommandKind.Setting
                 or SqlCommandKind.Agree
                 or SqlCommandKind.Offer
                 or SqlCommandKind.Renew;

@@ -119,6 +119,13 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
             if (agreed is not null)
             {
                 ClusterEngineConfig.Write(copy, agreed);
+                if (Host.Engines.Find(agreed.Value)!.Rules.HasClusterSettings)
+                {
+                    copy.Execute(
+                        "INSERT INTO _graft_setting(name, value) "
+                            + $"VALUES('{ClusterSettings.RowName}', '{ClusterSettings.Initial.ToText()}')"
+                    );
+                }
             }
         }
 

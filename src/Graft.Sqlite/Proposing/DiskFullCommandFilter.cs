@@ -29,6 +29,7 @@ internal static class DiskFullCommandFilter
                                     or SqlCommandKind.ChangeRetention
                                     or SqlCommandKind.ExpireChanges
                                     or SqlCommandKind.Webhooks
+                                    or SqlCommandKind.Setting
                             || (kind == SqlCommandKind.Statements && FreesSpace(body))
                         )
                     );

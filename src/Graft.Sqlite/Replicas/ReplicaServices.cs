@@ -66,6 +66,13 @@ internal sealed class ReplicaServices
 
     internal WebhookStore Webhooks { get; } = new();
 
+    /// <summary>The settings as of the applied log; null if the cluster doesn't support them. Thread-safe.</summary>
+    internal ClusterSettings? ClusterSettings
+    {
+        get => EngineConfig.Current.Rules.HasClusterSettings ? Volatile.Read(ref field) : null;
+        set => Volatile.Write(ref field, value);
+    }
+
     internal ExpensiveStatementCache ExpensiveStatements { get; } = new();
 
     internal QueryService Queries { get; }
