@@ -43,6 +43,11 @@ groups:
         annotations: { summary: "{{ $labels.instance }} is applying committed entries too slowly, or has stopped applying them" }
 
       # The next three rules apply only to effects replication.
+      - alert: GraftDataRepaired
+        expr: increase(graft_group_repairs_total[1d]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has repaired damaged data: check its disk" }
+
       - alert: GraftDatabaseDamaged
         expr: max by (job) (graft_database_damaged) == 1
         labels: { severity: page }

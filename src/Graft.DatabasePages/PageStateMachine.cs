@@ -21,7 +21,7 @@ namespace Graft.DatabasePages;
 /// </para>
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
-    : IDiskStateMachine,
+    : IRepairableStateMachine,
         IDigest,
         IMachineStop,
         IAsyncDisposable
@@ -33,6 +33,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     // The replica under the other rules that takes over at the next commit.
     private IPageReplica? _successor;
+
+    // During a repair, the closed replica whose tree readers still see. An older tree would roll back mirrored files.
+    private volatile IPageReplica? _damaged;
     private IDisk? _disk;
     private volatile ReplicaSpace? _space;
     private Action<string> _notice = static _ => { };
@@ -59,7 +62,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <summary>
     /// The rules in force on this node: 1 before the switch or before the state is open, and 2 afterwards.
     /// </summary>
-    internal int Rules => _replica?.Rules ?? 1;
+    internal int Rules => Visible?.Rules ?? 1;
 
     /// <inheritdoc cref="IPageReplica.IsDiscarded"/>
     internal bool IsDiscarded => _replica is { IsDiscarded: true };
@@ -70,7 +73,12 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <summary>The newest state of the tree. Under rules 1, the databases are its only entries.</summary>
     internal ITreeReader Tree => field ??= new NewestTree(this);
 
-    private TreeView View => _replica?.View ?? TreeView.Empty;
+    bool IRepairableStateMachine.IsDamaged => IsDiscarded || _successor is { IsDiscarded: true };
+
+    // Reads the replica first, because a repair sets the two fields in the opposite order.
+    private IPageReplica? Visible => _replica is { } replica ? _damaged ?? replica : null;
+
+    private TreeView View => Visible?.View ?? TreeView.Empty;
 
     private IPageReplica Replica => _replica ?? throw new InvalidOperationException("The page store is not open.");
 
@@ -230,6 +238,27 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         return default;
     }
 
+    ValueTask IRepairableStateMachine.BeginRepairAsync()
+    {
+        lock (_gate)
+        {
+            _damaged ??= _replica;
+        }
+
+        _successor?.Dispose();
+        _successor = null;
+        Replica.Dispose();
+        new PageFiles(_disk!).DeleteAll();
+        TreeReplica.SetAside(_disk!);
+        _replica = new LegacyReplica(_disk!, options, PauseAsync);
+        _replica.Open();
+        return default;
+    }
+
+    void IRepairableStateMachine.DeleteDamagedFiles() => TreeReplica.DeleteFailed(_disk!);
+
+    void IRepairableStateMachine.EndRepair() => _damaged = null;
+
     /// <summary>Waits until rules 2 are in force on this node.</summary>
     internal Task WaitForTreeAsync(CancellationToken cancellation) => _hasTree.Task.WaitAsync(cancellation);
 
@@ -245,7 +274,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     {
         lock (_gate)
         {
-            return Replica.Capture();
+            return _damaged is null
+                ? Replica.Capture()
+                : throw new IOException("This node is repairing its replica of the application's data. Try again.");
         }
     }
 

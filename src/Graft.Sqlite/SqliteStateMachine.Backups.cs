@@ -141,7 +141,7 @@ public sealed partial class SqliteStateMachine
             IReplica replica = Replica;
             try
             {
-                return replica.CaptureForBackup();
+                return _services.ForClient(replica).CaptureForBackup();
             }
             catch (Exception exception)
                 when (exception is SqliteException or InvalidOperationException && replica != _replica)

@@ -87,6 +87,30 @@ public sealed class TreeDiskTests : IAsyncDisposable
         Assert.Equal(0, _machine.Tree.EntryCount);
     }
 
+    [Fact]
+    public async Task Readers_never_see_the_older_tree_of_a_repair()
+    {
+        await PutAsync(await StartAsync(), "a");
+        using ITreeContent content = _machine.Tree.Open(TreePath.Of("a"))!;
+        _disk.FailCall(DiskCall.Read, 1);
+        Assert.Throws<IOException>(() => content.Read(0, new byte[TreeBatch.BlockBytes]));
+        IRepairableStateMachine repairable = _machine;
+        Assert.True(repairable.IsDamaged);
+
+        await repairable.BeginRepairAsync();
+
+        Assert.Equal((1, 2, false), (_machine.Tree.EntryCount, _machine.Rules, repairable.IsDamaged));
+        Assert.Throws<IOException>(_machine.Freeze);
+        Assert.Throws<IOException>(() => content.Read(0, new byte[TreeBatch.BlockBytes]));
+        var log = new PageLog(new DirectLog(_machine), new VirtualTime());
+        await log.SwitchAsync(Token);
+        await PutAsync(await log.BeginRunAsync(Token), "b");
+        repairable.EndRepair();
+        repairable.DeleteDamagedFiles();
+        Assert.True(_machine.Tree.TryFind(TreePath.Of("b"), out _));
+        Assert.DoesNotContain(_disk.VisibleFiles, StoreNames.IsFailed);
+    }
+
     private static async Task PutAsync(PageRun run, string path)
     {
         (TreeBatch batch, ulong upload) = (run.NewBatch(), run.NextUpload());

@@ -174,7 +174,7 @@ public sealed class RotTests
     {
         SqliteException told = await Assert.ThrowsAsync<SqliteException>(use);
         Assert.Contains("was discarded: the file is corrupt", told.Message, StringComparison.Ordinal);
-        Assert.Contains("next start, the node restores the latest snapshot", told.Message, StringComparison.Ordinal);
+        Assert.Contains("The node restores the latest snapshot", told.Message, StringComparison.Ordinal);
     }
 
     private static async Task ExpectNewStartAsync(TestDatabase database, SimulatedDisk disk)

@@ -33,6 +33,11 @@ internal static class ReplicationChecks
 
         foreach ((string node, NodeReport report) in reports)
         {
+            if (report.Vitals.Repair is { Length: > 0 } repair)
+            {
+                checks.Add(CheckLevel.Warn, $"{node} has repaired damaged data", repair, "graft help failures");
+            }
+
             if (report.Vitals.ExecutorProblem is { Length: > 0 } problem)
             {
                 checks.Add(CheckLevel.Fail, $"{node} can't execute writes", problem, Help);

@@ -183,9 +183,14 @@ internal static class HealthFormatter
             vitals.Find(member.Node) is { IsDiskFull: true }
             || (vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail)
         );
-        return full is null
-            ? ""
-            : $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n";
+        if (full is not null)
+        {
+            return $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n";
+        }
+
+        return view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Repair.Length > 0) is { } repaired
+            ? $"next: {NodeNames.Name(repaired)} has repaired damaged data; run graft doctor for details\n"
+            : "";
     }
 
     /// <summary>
@@ -289,6 +294,11 @@ internal static class HealthFormatter
         if (own.ArchiveTrouble.Length > 0)
         {
             json.WriteString("archiveTrouble", own.ArchiveTrouble);
+        }
+
+        if (own.Repair.Length > 0)
+        {
+            json.WriteString("repair", own.Repair);
         }
 
         if (own.Damage.Length > 0)

@@ -87,6 +87,12 @@ internal sealed class TreeReplica : IPageReplica
     /// <summary>Returns whether a group's directory has a store, with or without a state.</summary>
     internal static bool Exists(IDisk disk) => PageStore.Exists(disk, StoreDirectory);
 
+    /// <inheritdoc cref="PageStore.SetAside"/>
+    internal static void SetAside(IDisk disk) => PageStore.SetAside(disk, StoreDirectory);
+
+    /// <inheritdoc cref="PageStore.DeleteFailed"/>
+    internal static void DeleteFailed(IDisk disk) => PageStore.DeleteFailed(disk, StoreDirectory);
+
     /// <summary>
     /// Returns the reason why databases can't be migrated, or null. Only a faulty node can cause one.
     /// </summary>

@@ -109,6 +109,9 @@ public sealed record NodeVitals
     /// <summary>Structural damage that is in the database on all nodes. Empty if none is known.</summary>
     internal string Damage { get; init; } = "";
 
+    /// <summary>The damage that the node has repaired in the last day. Empty if there was none.</summary>
+    internal string Repair { get; init; } = "";
+
     /// <summary>Why this node can't execute writes. Empty if there is no such problem.</summary>
     internal string ExecutorProblem { get; init; } = "";
 
@@ -307,6 +310,7 @@ public sealed record NodeVitals
             ProgramRoots,
             ProgramFileProblem,
             ClusterSettings,
+            Repair,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -454,6 +458,7 @@ public sealed record NodeVitals
             FirstText + 18 => vitals with { ProgramRoots = text },
             FirstText + 19 => vitals with { ProgramFileProblem = text },
             FirstText + 20 => vitals with { ClusterSettings = text },
+            FirstText + 21 => vitals with { Repair = text },
             _ => vitals,
         };
 

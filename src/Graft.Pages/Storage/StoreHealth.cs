@@ -54,14 +54,7 @@ internal sealed class StoreHealth(StoreDirectory directory)
 
     /// <summary>Stops the store so that the next open finds no state, and returns the exception to throw.</summary>
     internal PageStoreException GiveUp(string reason, Exception? cause = null) =>
-        Record(
-            new(
-                "The page store is damaged, and is rebuilt from a snapshot and the log when the node starts. Check the "
-                    + $"disk: {reason}",
-                true,
-                cause
-            )
-        );
+        Record(new($"The page store is damaged. Check the disk: {reason}", true, cause));
 
     private PageStoreException Record(PageStoreException failure)
     {

@@ -89,6 +89,29 @@ internal sealed class PageStore : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="Destroy"/>, but keeps the files of a store that was given up.</summary>
+    internal static void SetAside(IDisk disk, string directory)
+    {
+        var files = new StoreDirectory(disk, directory, onDiskFull: null);
+        if (files.Contains(StoreNames.GivenUp))
+        {
+            StoreSetup.SetAsideEarlierStore(files);
+            files.Flush();
+        }
+
+        Destroy(disk, directory);
+    }
+
+    /// <summary>Deletes the files that were kept of a store that was given up. A newer store may be open.</summary>
+    internal static void DeleteFailed(IDisk disk, string directory)
+    {
+        var files = new StoreDirectory(disk, directory, onDiskFull: null);
+        foreach (string name in files.List().Where(StoreNames.IsFailed))
+        {
+            files.Delete(name);
+        }
+    }
+
     /// <summary>
     /// Recovers the store in a directory, or creates an empty one. A damaged store is set aside and replaced by an
     /// empty one; see <see cref="DiscardReason"/>. The recovered state is durable.

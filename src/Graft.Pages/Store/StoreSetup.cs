@@ -49,8 +49,8 @@ internal static class StoreSetup
         directory.Flush();
     }
 
-    // Keeps the files of the last failed store, in case the snapshot turns out to be damaged too.
-    private static string? SetAsideEarlierStore(StoreDirectory directory)
+    /// <summary>Keeps the files of the last failed store, in case the snapshot turns out to be damaged too.</summary>
+    internal static string? SetAsideEarlierStore(StoreDirectory directory)
     {
         IReadOnlyList<string> names = directory.List();
         bool wasGivenUp = names.Contains(StoreNames.GivenUp, StringComparer.Ordinal);

@@ -285,6 +285,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             ["nodes"] = members,
             ["halted"] = status.Halted?.Message,
             ["divergence"] = status.Divergence,
+            ["repair"] = cluster.Node.Runtime.DescribeRepairs() is { Length: > 0 } repair ? repair : null,
             ["damage"] = vitals.Database.Machine?.StructuralDamage,
             ["executor_problem"] = status.Execution?.Problem,
             ["refused_command"] = status.Execution?.Refusal,

@@ -161,6 +161,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
         foreach (SeenMember node in members)
         {
             NodeVitals? vitals = reports.FirstOrDefault(report => report.Node == node.Member.Id)?.Vitals;
+            if (vitals?.Repair is { Length: > 0 } repair)
+            {
+                yield return new ClusterAlarm(
+                    $"repair {node.Member.Id}",
+                    IsError: false,
+                    $"{node.Called} has repaired damaged data",
+                    repair,
+                    "graft help failures"
+                );
+            }
+
             if (vitals?.ExecutorProblem is { Length: > 0 } problem)
             {
                 yield return new ClusterAlarm(

@@ -69,6 +69,7 @@ internal sealed class NodeHealthCollector : IDisposable
                 Database.Machine is { } machine && !status.IsWitness
                     ? machine.Replication == ReplicationMode.Effects
                     : null,
+            Repair = _cluster.Node.Runtime.DescribeRepairs(),
             Damage = Database.Machine?.StructuralDamage ?? "",
             ExecutorProblem = status.Execution?.Problem ?? "",
             RefusedCommand = status.Execution?.Refusal ?? "",

@@ -115,15 +115,21 @@ internal sealed class Generations
     {
         if (!HasState)
         {
-            if (!_disk.FileExists(RebuildMarkerName))
-            {
-                Create(RebuildMarkerName).Dispose();
-            }
-
-            FlushNames();
+            MarkRebuilding();
         }
 
         _isRebuilding = _disk.FileExists(RebuildMarkerName);
+    }
+
+    private void MarkRebuilding()
+    {
+        if (!_disk.FileExists(RebuildMarkerName))
+        {
+            Create(RebuildMarkerName).Dispose();
+        }
+
+        FlushNames();
+        _isRebuilding = true;
     }
 
     /// <summary>Clears <see cref="IsRebuilding"/> and durably deletes the marker file. Thread-safe.</summary>
@@ -340,9 +346,48 @@ internal sealed class Generations
         string failed = NameOf(_current) + FailedSuffix;
         _disk.Rename(NameOf(_current), failed);
         _disk.FlushDirectory(string.Empty);
+        DeleteFailedExcept(failed);
+    }
+
+    /// <summary>Sets the closed current state aside, and starts a generation that has no file yet.</summary>
+    /// <remarks>The name is new, because readers may still have the old file and its WAL open.</remarks>
+    /// <param name="tracksRebuild">Whether to set <see cref="IsRebuilding"/>.</param>
+    internal void StartOver(bool tracksRebuild)
+    {
+        if (_disk.FileExists(NameOf(_current)))
+        {
+            Fail();
+        }
+
+        ReplicatesEffects = false;
+        Delete(Current);
+        ClearIncoming();
+        _disk.DeleteIfExists(NameOf(_current) + MarkerSuffix);
+        Volatile.Write(ref _current, _current + 1);
+
+        // An interrupted switch or restore may have used the next name.
+        Delete(Current);
+        _disk.DeleteIfExists(NameOf(_current) + MarkerSuffix);
+        FlushNames();
+        PageStore.SetAside(_disk, StoreDirectory);
+        if (tracksRebuild)
+        {
+            MarkRebuilding();
+        }
+    }
+
+    /// <summary>Deletes the files of the failed state, in either replication mode.</summary>
+    internal void DeleteFailed()
+    {
+        DeleteFailedExcept(kept: null);
+        PageStore.DeleteFailed(_disk, StoreDirectory);
+    }
+
+    private void DeleteFailedExcept(string? kept)
+    {
         foreach (string name in _disk.ListFiles(string.Empty))
         {
-            if (name.EndsWith(FailedSuffix, StringComparison.Ordinal) && name != failed)
+            if (name.EndsWith(FailedSuffix, StringComparison.Ordinal) && name != kept)
             {
                 _disk.Delete(name);
             }

@@ -25,7 +25,7 @@ internal sealed class ReplicaServices
 #pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
         Time = options.Time ?? TimeProvider.System;
 #pragma warning restore RS0030
-        Queries = new QueryService(() => _readers ?? throw NotOpen, Accounts, Suspect, NewAnswer, Time, options.Inline);
+        Queries = new QueryService(() => ForClient(_readers), Accounts, Suspect, NewAnswer, Time, options.Inline);
         string? enginesDirectory = options is { Disk: null, Inline: false }
             ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
             : null;
@@ -38,7 +38,7 @@ internal sealed class ReplicaServices
         );
         Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
         Transactions = new TransactionManager(
-            () => current()?.TransactionSource ?? throw NotOpen,
+            () => ForClient(current()?.TransactionSource),
             Writer,
             Accounts,
             NewAnswer,
@@ -89,6 +89,13 @@ internal sealed class ReplicaServices
 
     /// <summary>Asks the node to reclaim disk space, from any thread. Null unless a node drives the machine.</summary>
     internal Action? ReportShortage { get; set; }
+
+    /// <summary>Whether the database is being rebuilt after damage, and must not be read. Thread-safe.</summary>
+    internal bool IsRepairing
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>The files in the database's directory.</summary>
     internal Generations Files => _files ?? throw NotOpen;
@@ -174,6 +181,17 @@ internal sealed class ReplicaServices
 
     /// <summary>Returns whether space was freed since the last call. Thread-safe.</summary>
     internal bool TakeSpaceFreed() => Interlocked.Exchange(ref _hasFreedSpace, false);
+
+    /// <summary>Returns a part of the open database, for a client's request. Thread-safe.</summary>
+    /// <exception cref="SqliteException">The database is being repaired.</exception>
+    internal T ForClient<T>(T? part)
+        where T : class =>
+        IsRepairing
+            ? throw new SqliteException(
+                ResultCode.InputOutputRead,
+                "This node is repairing its copy of the database. Try again, or use another node."
+            )
+            : part ?? throw NotOpen;
 
     private long DatabaseBytes() => _current()?.DatabaseBytes ?? 0;
 

@@ -33,7 +33,7 @@ internal sealed class DurabilityGuard(Generations files, CorruptionCheck corrupt
         {
             throw new SqliteException(
                 ResultCode.InputOutputFlush,
-                "The database was discarded after an earlier failure. Restart the node."
+                "The database was discarded after an earlier failure."
             );
         }
 
@@ -86,7 +86,7 @@ internal sealed class DurabilityGuard(Generations files, CorruptionCheck corrupt
         throw new SqliteException(
             code,
             $"The database '{files.Current}' was discarded: {reason}. The file has been renamed. "
-                + "On the next start, the node restores the latest snapshot and replays the log from there."
+                + "The node restores the latest snapshot and replays the log from there."
         );
     }
 }

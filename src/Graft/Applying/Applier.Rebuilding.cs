@@ -39,6 +39,8 @@ internal sealed partial class Applier
 
     private bool IsRebuilding => _rebuilding is { } rebuilding && Applied.Index < rebuilding.Whole;
 
+    private IRepairableStateMachine? Repairing => _rebuilding is null ? null : _disk as IRepairableStateMachine;
+
     // Rejects requests while the group is halted. Returns the next rebuild request, or null when the group stops.
     private async ValueTask<RebuildRequest?> RefuseAsync(ApplyHaltedException halted)
     {
@@ -63,11 +65,32 @@ internal sealed partial class Applier
         }
 
         _staged.Clear();
+        SkippedEntrySet skips = State.Skips;
         (State, Applied, _rebuilding) = (new SystemState(), EntryId.Zero, rebuild);
-        if (rebuild.FromNothing)
+        if (Repairing is { } damaged)
+        {
+            // An earlier process may have skipped entries that follow the snapshot.
+            _toSkip.UnionWith(skips.Entries);
+            State.Sessions.Rows = _rows = new StateRows(State, _context);
+            (_effects, _committed, _wrong) = (new EffectsApplier(Executing, State, _rows), EntryId.Zero, null);
+            await damaged.BeginRepairAsync();
+            if (!rebuild.KeepsDamagedFiles)
+            {
+                damaged.DeleteDamagedFiles();
+            }
+        }
+        else if (rebuild.FromNothing)
         {
             await _initial.RestoreAsync();
         }
+    }
+
+    private async ValueTask EndRepairAsync(IRepairableStateMachine repaired)
+    {
+        await CommitAsync(Applied);
+        repaired.EndRepair();
+        repaired.DeleteDamagedFiles();
+        _rebuilding = null;
     }
 
     private void ReportSkip(LogIndex index, LogIndex skipped)
@@ -105,9 +128,27 @@ internal sealed partial class Applier
         && entry.Next >= rebuilding.Alone
         && entry <= rebuilding.Whole;
 
+    private ApplyHaltedException CreateHaltedException(Exception failure)
+    {
+        ApplyHaltedException halted = BlameEntries(failure);
+        if (Repairing is null && _disk is not IRepairableStateMachine { IsDamaged: true })
+        {
+            return halted;
+        }
+
+        // An entry that also fails in the rebuilt state may be the cause, so an operator must be able to skip it.
+        LogIndex suspect =
+            Repairing is not null && halted.FirstSuspect == halted.LastSuspect ? halted.LastSuspect : LogIndex.Zero;
+        return new ApplyHaltedException(_context.Group, halted.Index, failure)
+        {
+            FirstSuspect = suspect,
+            LastSuspect = suspect,
+        };
+    }
+
     // Identifies the entries that the state machine was applying when it failed. A typed state machine reports the
     // exact command.
-    private ApplyHaltedException CreateHaltedException(Exception failure)
+    private ApplyHaltedException BlameEntries(Exception failure)
     {
         Exception cause = failure is CommandFailedException { InnerException: { } inner } ? inner : failure;
         if (_effects.InProgress is var entry && entry != LogIndex.Zero)

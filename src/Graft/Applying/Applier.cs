@@ -25,13 +25,13 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private readonly MachineContext _context;
     private readonly IStateMachine _machine;
     private readonly IDiskStateMachine? _disk;
-    private readonly StateRows? _rows;
     private readonly IApplierHost _host;
     private readonly ApplierQueue _queue;
     private readonly StagedCommands _staged = new();
-    private readonly EffectsApplier _effects;
     private readonly List<Task> _concurrentReads = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private StateRows? _rows;
+    private EffectsApplier _effects;
     private IMachineStart? _starting;
     private bool _hasNoDigest;
     private ApplyHaltedException? _wrong;
@@ -275,6 +275,10 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 else if ((request = _queue.Take()) is not null)
                 {
                     await ServeAsync(request);
+                    if (Repairing is { } repaired && !IsRebuilding)
+                    {
+                        await EndRepairAsync(repaired);
+                    }
                 }
             }
             catch (InvariantViolationException bug)

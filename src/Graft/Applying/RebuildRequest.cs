@@ -20,4 +20,8 @@ internal sealed record RebuildRequest(
     LogIndex Skip,
     LogIndex Alone,
     bool FromNothing
-);
+)
+{
+    /// <summary>Whether the files of a damaged on-disk state are kept until the rebuild has caught up.</summary>
+    internal bool KeepsDamagedFiles { get; init; }
+}

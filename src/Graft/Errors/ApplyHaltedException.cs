@@ -39,6 +39,14 @@ public sealed class ApplyHaltedException : GraftException
     internal ApplyHaltedException(GroupId group, LogIndex index, string reason)
         : base($"{group} has stopped applying the log at entry {index}. {reason}") => (Group, Index) = (group, index);
 
+    /// <summary>Creates an exception for damage to the state's files.</summary>
+    internal ApplyHaltedException(GroupId group, LogIndex index, Exception damage)
+        : base(
+            $"{group} has stopped applying the log at entry {index}. {Sentence(damage)} The node repairs its copy of "
+                + "the data automatically, without a restart.",
+            damage
+        ) => (Group, Index, Reason) = (group, index, HaltReason.Damaged);
+
     /// <summary>Gets the group that has stopped applying entries on this node.</summary>
     public GroupId Group { get; }
 

@@ -14,4 +14,7 @@ internal enum HaltReason
 
     /// <summary>An earlier process detected a divergence, and exited before the state was replaced.</summary>
     DivergedBeforeStart,
+
+    /// <summary>The state's files are damaged, and the node repairs them by itself.</summary>
+    Damaged,
 }

@@ -510,15 +510,30 @@ internal sealed class ApplyPipeline
             return false;
         }
 
-        // The applier discarded all queued batches when the state machine threw.
-        (RebuildsThrough, WorksDone, Applied, Submitted) = (whole, WorksSubmitted, LogIndex.Zero, LogIndex.Zero);
-        _applier.Submit(new RebuildRequest(Halted!, whole, skip, alone, FromNothing: newest is null));
-        if (newest is not null)
-        {
-            Restore(newest.Last);
-        }
-
+        Rebuild(new RebuildRequest(Halted!, whole, skip, alone, FromNothing: newest is null), newest?.Last ?? default);
         return true;
+    }
+
+    /// <summary>Rebuilds a damaged on-disk state.</summary>
+    /// <param name="snapshot">The snapshot to restore, or zero to replay the whole log.</param>
+    /// <param name="whole">The index at which the rebuild has caught up with the previous state.</param>
+    /// <param name="keepsFiles">Whether to keep the damaged files until then.</param>
+    internal void Repair(EntryId snapshot, LogIndex whole, bool keepsFiles)
+    {
+        (_reached, _opened, IsRestoring, BytesSinceSnapshot) = (default, EntryId.Zero, false, 0);
+        var request = new RebuildRequest(Halted!, whole, LogIndex.Zero, LogIndex.Zero, snapshot == EntryId.Zero);
+        Rebuild(request with { KeepsDamagedFiles = keepsFiles }, snapshot);
+    }
+
+    private void Rebuild(RebuildRequest request, EntryId snapshot)
+    {
+        // The applier discarded all queued batches when the state machine threw.
+        (RebuildsThrough, WorksDone, Applied, Submitted) = (request.Whole, WorksSubmitted, default, default);
+        _applier.Submit(request);
+        if (!request.FromNothing)
+        {
+            Restore(snapshot);
+        }
     }
 
     /// <summary>Ends a rebuild because the state machine threw again.</summary>

@@ -17,6 +17,7 @@ internal sealed partial class GroupActor : IApplierHost
         {
             Halt(reason, now);
             _poison.OnThrown(reason, now);
+            _repair.Damage.OnHalted(reason, now);
         });
 
     void IApplierHost.ApplierFailed(Exception bug)

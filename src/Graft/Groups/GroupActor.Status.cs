@@ -9,6 +9,12 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
+    /// <inheritdoc cref="DamageRepair.Count"/>
+    internal long Repairs => _repair.Damage.Count;
+
+    /// <inheritdoc cref="DamageRepair.Recent"/>
+    internal string? RecentRepair => _repair.Damage.Recent;
+
     /// <summary>The jobs that wait for the executor. For tests only: the value is owned by the group's turn.</summary>
     internal int JobsQueued => _writes.Pipeline?.JobsQueued ?? 0;
 

@@ -337,7 +337,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         DispatchReady(now);
         _log.ForgetLoss();
         _members.EndChanges(_apply.Committed);
-        _repair.Consider();
+        _repair.Consider(now);
         _poison.Consider(now);
         if (_apply.CheckOpened())
         {
@@ -470,6 +470,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _leadership.Deferral.NextDeadline,
             _leadership.Outage.NextDeadline,
             _poison.NextDeadline,
+            _repair.Damage.NextDeadline,
         ];
         Instant deadline = Instant.Never;
         foreach (Instant each in next)

@@ -373,6 +373,9 @@ internal sealed class PoisonEntry
         }
     }
 
+    /// <summary>Clears the suspicion against an entry, because a repaired state has applied that entry.</summary>
+    internal void ForgetThrown() => _thrownAt = default;
+
     private void WriteCrashMarker(LogIndex suspect, bool isHeld) =>
         _applier.CrashMarker?.Leave(new EntryId(_core.Log.TermAt(suspect), suspect), isHeld);
 

@@ -54,12 +54,16 @@ internal sealed class StateRepair
         (_services, _id, _core, _apply, _applier, _snapshots) = (services, id, core, apply, applier, snapshots);
         (_poison, _writes, _view, _inbox, _group, _marker) = (poison, writes, view, inbox, group, marker);
         _wrongUpTo = marker.Read();
+        Damage = new DamageRepair(services, id, core, apply, applier, snapshots, poison, view, inbox, FetchForRepair);
     }
+
+    /// <summary>Repairs a state whose files are damaged.</summary>
+    internal DamageRepair Damage { get; }
 
     /// <summary>The index at which the state was last replaced. Digests of earlier states no longer apply.</summary>
     internal LogIndex ReplacedAt { get; private set; }
 
-    private bool LacksState => _isDiverged || _apply.IsHolding;
+    private bool LacksState => _isDiverged || _apply.IsHolding || Damage.NeedsSnapshot;
 
     /// <summary>Returns whether a correct state still has to be fetched.</summary>
     internal Task<bool> LacksStateAsync() =>
@@ -174,8 +178,9 @@ internal sealed class StateRepair
     /// <summary>
     /// Starts a deferred replacement of the state, if a divergence was detected while no replacement was possible.
     /// </summary>
-    internal void Consider()
+    internal void Consider(Instant now)
     {
+        Damage.Consider(_wrongUpTo, now);
         if (
             _wrongUpTo is not { } wrongUpTo
             || _isDiverged
@@ -214,6 +219,16 @@ internal sealed class StateRepair
         _services.Lane.Post(() => WriteMarker(wrongUpTo));
         _apply.Suspend(reason, message);
         _group.FetchState(sources, wrongUpTo);
+    }
+
+    private void FetchForRepair(IReadOnlyList<NodeId> sources, LogIndex beyond)
+    {
+        // A fetch retries until its snapshot has arrived. Here, a snapshot that has arrived was unusable too.
+        if (!LacksState || _snapshots.Expected?.Last == _snapshots.Newest)
+        {
+            _snapshots.ExpectNone();
+            _group.FetchState(sources, beyond);
+        }
     }
 
     private void WriteMarker(LogIndex wrongUpTo)

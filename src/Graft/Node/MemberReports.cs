@@ -129,6 +129,7 @@ internal sealed class MemberReports
             Name = OwnName() ?? Self.ToString(),
             Version = typeof(GraftNode).Assembly.GetName().Version?.ToString(3) ?? "",
             Trouble = _runtime.Names.In(trouble),
+            Repair = _runtime.DescribeRepairs(),
             IsHalted = isHalted,
             IsDiskFull = Array.Exists(_runtime.AllGroups(), static group => group.IsDiskFull),
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),

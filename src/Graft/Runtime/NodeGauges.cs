@@ -66,6 +66,12 @@ internal sealed class NodeGauges
         Gauge("graft.write.queue.size", "By", "Size of the writes waiting to be appended to the log.", static group =>
             group.QueuedBytes
         );
+        _meters.Meter.CreateObservableCounter(
+            "graft.group.repairs",
+            () => Array.ConvertAll(_groups(), static group => new Measurement<long>(group.Repairs, group.Meters.Tag)),
+            "{repair}",
+            "Number of times that this node has rebuilt its copy of the data after finding damage."
+        );
         ObserveExecution();
         _meters.Meter.CreateObservableGauge(
             "graft.member.lag",

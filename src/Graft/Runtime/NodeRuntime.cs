@@ -496,6 +496,10 @@ internal sealed partial class NodeRuntime : INodeFailure
         }
     }
 
+    /// <summary>Describes the groups' recent repairs of damaged data. Empty if there were none.</summary>
+    internal string DescribeRepairs() =>
+        string.Join(' ', AllGroups().Select(static group => group.RecentRepair).OfType<string>());
+
     internal LogPin Pin(GroupId group, LogIndex above) => _log.Pin(group, above);
 
     void INodeFailure.ReportNotice(GroupId group, string text) => Events?.Noted(group, text);

@@ -1,0 +1,29 @@
+namespace Graft.Sqlite;
+
+/// <summary><content>The node's interface for replacing a damaged database.</content></summary>
+public sealed partial class SqliteStateMachine : IRepairableStateMachine
+{
+    bool IRepairableStateMachine.IsDamaged => IsDiscarded || _successor is { IsDiscarded: true };
+
+    async ValueTask IRepairableStateMachine.BeginRepairAsync()
+    {
+        _services.IsRepairing = true;
+        _replica?.LoseForks();
+        await _services.Writer.RunAsync(OpenEmpty);
+    }
+
+    void IRepairableStateMachine.DeleteDamagedFiles() => _services.Files.DeleteFailed();
+
+    void IRepairableStateMachine.EndRepair() => _services.IsRepairing = false;
+
+    // Start like a new node, because the newest snapshot may precede the switch to effects.
+    private void OpenEmpty()
+    {
+        _successor?.Dispose();
+        (_successor, _isRestored, _keepsReplaced) = (null, false, false);
+        _replica?.Dispose();
+        _services.Files.StartOver(_services.Options.TracksRebuild);
+        _replica = new StatementReplica(_services);
+        _replica.Open();
+    }
+}
