@@ -6,12 +6,12 @@ namespace Graft.Swarm;
 internal sealed class Arguments
 {
     internal const string Usage = """
-        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|files|input --seeds N [--from S]
+        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|files|disk|input --seeds N [--from S]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                        [--rot] [--effects]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program|files] [--budget-seeds K] [--budget SECONDS]
-                       [--only NAME,...]
+               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk] [--budget-seeds K]
+                       [--budget SECONDS] [--only NAME,...]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
                                core     the consensus core on simulated hosts
@@ -20,6 +20,7 @@ internal sealed class Arguments
                                sqlite   complete nodes with a SQLite database
                                program  complete nodes with applications that write their own SQLite file
                                files    replicated directories on a model of the file system
+                               disk     complete SQL nodes on small disks, which must keep accepting writes
                                input    generated SQL on three databases, compared with plain SQLite
           --seeds N          number of seeds to run
           --from S           the first seed (default: 1)
@@ -59,6 +60,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate replicated directories.</summary>
     internal bool IsFiles { get; private set; }
+
+    /// <summary>Whether to simulate SQL nodes on disks of a fixed capacity.</summary>
+    internal bool IsDisk { get; private set; }
 
     /// <summary>Whether to run generated SQL inputs and compare the results with plain SQLite.</summary>
     internal bool IsInput { get; private set; }
@@ -122,12 +126,13 @@ internal sealed class Arguments
                     layer = value;
                     problem = value is not null
                         ? null
-                        : "--layer requires a value: core, log, node, sqlite, program, files or input.";
+                        : "--layer requires a value: core, log, node, sqlite, program, files, disk or input.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
                     arguments.IsProgram = value == "program";
                     arguments.IsFiles = value == "files";
+                    arguments.IsDisk = value == "disk";
                     arguments.IsInput = value == "input";
                     i++;
                     break;
@@ -217,9 +222,10 @@ internal sealed class Arguments
 
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files"
+            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk"
                 ? null
-                : $"With --kill-table, --layer must be core, log, node, sqlite, program or files, but was '{layer}'.";
+                : "With --kill-table, --layer must be core, log, node, sqlite, program, files or disk, "
+                    + $"but was '{layer}'.";
         }
 
         if ((IsShrinking || Faults is not null) && layer != "node")
@@ -230,9 +236,9 @@ internal sealed class Arguments
 
         return layer switch
         {
-            null => "--layer is required. Choose core, log, node, sqlite, program, files or input.",
-            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "input") =>
-                $"--layer must be core, log, node, sqlite, program, files or input, but was '{layer}'.",
+            null => "--layer is required. Choose core, log, node, sqlite, program, files, disk or input.",
+            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "input") =>
+                $"--layer must be core, log, node, sqlite, program, files, disk or input, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,

@@ -233,6 +233,7 @@ internal sealed partial class KillTable
             : _arguments.IsSqlite ? "sqlite"
             : _arguments.IsProgram ? "program"
             : _arguments.IsFiles ? "files"
+            : _arguments.IsDisk ? "disk"
             : "core";
         string[] effects = _arguments.ForcesEffects ? ["--effects"] : [];
         return [.. rot, .. effects, "--layer", layer, "--seconds", Text(_arguments.Seconds)];

@@ -26,6 +26,7 @@ internal sealed class SeedRun
         _layer =
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
             : arguments.IsFiles ? new FileLayer()
+            : arguments.IsDisk ? new DiskLayer()
             : arguments.IsInput ? new InputLayer(arguments.ForcesEffects)
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
             : arguments.IsSqlite

@@ -1,0 +1,215 @@
+using System.Globalization;
+using Graft.Consensus;
+using Graft.Simulation.Disks;
+using Graft.Simulation.Nodes;
+using Graft.Sqlite;
+
+namespace Graft.Swarm;
+
+/// <summary>Starts, kills and calls the nodes of one seed. Their byte limits are scaled down to units.</summary>
+internal sealed class DiskCluster : IDisposable
+{
+    private const int Unit = DiskPlan.Unit;
+
+    private readonly WorldMeters _meters = new();
+    private readonly Action<string>? _trace;
+
+    internal DiskCluster(DiskPlan plan, ulong seed, Action<string>? trace)
+    {
+        (Random, _trace) = (new SeededRandom(seed), trace);
+        Loop = new WorldLoop(Random.Fork()) { TurnEnded = OnTurnEnded };
+        var network = new SimulatedNetworkOptions
+        {
+            LatencyMax = TimeSpan.FromMilliseconds(2),
+            SlowPerMille = 5,
+            SlowMax = TimeSpan.FromMilliseconds(50),
+            SplitPerMille = 0,
+        };
+        Network = new SimulatedNetwork(Loop, Random.Fork(), network);
+        for (int i = 1; i <= plan.Nodes; i++)
+        {
+            long capacity = (long)(i == 1 ? plan.FirstCapacity : plan.Capacity) * Unit;
+            Nodes.Add(new DiskNode($"n{i}", new SimulatedDisk(Random.Fork()), capacity));
+        }
+    }
+
+    internal SeededRandom Random { get; }
+
+    internal WorldLoop Loop { get; }
+
+    internal SimulatedNetwork Network { get; }
+
+    internal List<DiskNode> Nodes { get; } = [];
+
+    /// <summary>How often each event has occurred.</summary>
+    internal Dictionary<string, long> Counts { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The leader, or any node if there is none.</summary>
+    internal DiskNode Leader => Nodes.Find(static node => node.Database?.Group.IsLeader == true) ?? DrawNode();
+
+    public void Dispose()
+    {
+        Nodes.ForEach(EndProcess);
+        _meters.Dispose();
+    }
+
+    internal void Run(Func<Task> story)
+    {
+        var ended = new TaskCompletionSource();
+        Loop.Root.Start(async () =>
+        {
+            await story();
+            ended.SetResult();
+        });
+        Loop.RunUntil(ended.Task, TimeSpan.FromHours(1));
+    }
+
+    internal DiskNode DrawNode() => Nodes[Random.Next(0, Nodes.Count - 1)];
+
+    internal Task DelayAsync(int milliseconds) => Task.Delay(TimeSpan.FromMilliseconds(milliseconds), Loop.Root.Time);
+
+    internal void Record(string name, string details)
+    {
+        Counts[name] = Counts.GetValueOrDefault(name) + 1;
+        Trace($"{name}: {details}");
+    }
+
+    internal void Start(DiskNode node)
+    {
+        var process = new SimulatedProcess(Loop, node.Name, origin: 0);
+        node.Process = process;
+        Network.Return(node.Name);
+        process.Start(() => RunNodeAsync(node, process));
+    }
+
+    internal void Kill(DiskNode node, bool losesPower)
+    {
+        EndProcess(node);
+        Network.Lose(node.Name, isDark: false);
+        if (losesPower)
+        {
+            node.Disk.Crash(CrashMode.Drawn);
+        }
+        else
+        {
+            node.Disk.Kill();
+        }
+    }
+
+    /// <summary>Makes a call in a node's process.</summary>
+    /// <returns>The error, or null on success.</returns>
+    internal async Task<Exception?> CallAsync(DiskNode node, Func<SqliteDatabase, Task> call)
+    {
+        if (node.Database is not { } database)
+        {
+            return new IOException($"{node.Name} is down.");
+        }
+
+        var ended = new TaskCompletionSource<Exception?>();
+        node.Process!.Start(async () =>
+        {
+            try
+            {
+                await call(database);
+                ended.SetResult(null);
+            }
+            catch (Exception failure) when (failure is GraftException or SqliteException)
+            {
+                ended.SetResult(failure);
+            }
+        });
+        while (!ended.Task.IsCompleted && node.Database == database)
+        {
+            await DelayAsync(20);
+        }
+
+        return ended.Task.IsCompleted ? await ended.Task : new IOException($"{node.Name} was killed.");
+    }
+
+    private static void EndProcess(DiskNode node)
+    {
+        if (node.Process is not { } process)
+        {
+            return;
+        }
+
+        process.Die();
+        node.Disk.Die();
+
+        // Only to release SQLite's memory. In the dead process, no continuation can reach the restarted disk.
+        SynchronizationContext? before = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(process);
+        _ = node.Machine?.DisposeAsync().AsTask();
+        SynchronizationContext.SetSynchronizationContext(before);
+        (node.Process, node.Machine, node.Database) = (null, null, null);
+    }
+
+    private async Task RunNodeAsync(DiskNode node, SimulatedProcess process)
+    {
+        var options = new NodeOptions
+        {
+            Listen = node.Address,
+            Found = node == Nodes[0],
+            ForceNew = true,
+            SegmentBytes = 16 * Unit,
+            SnapshotLogBytes = 64 * Unit,
+            LogCacheBytes = 64 * Unit,
+            CommandBytesMax = 2 * Unit,
+            Logger = new MarkLogger(static _ => { }, _trace is null ? null : line => Trace($"{node.Name} {line}")),
+        };
+        if (node != Nodes[0])
+        {
+            options.Join.Add(Nodes[0].Address);
+        }
+
+        var seams = new NodeSeams
+        {
+            Disk = node.Disk,
+            MeasureDisk = node.Measure,
+            Time = process.Time,
+            Seed = Random.NextUInt64(),
+            Network = Network.At(node.Name),
+            Context = process,
+            Meters = _meters,
+            FlushTime = () => Random.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(4)),
+        };
+        node.Machine = new SqliteStateMachine(
+            new SqliteOptions
+            {
+                Directory = "/",
+                Disk = new DiskFolder(node.Disk, "sqlite"),
+                Inline = true,
+                Time = process.Time,
+                Replication = ReplicationMode.Effects,
+                WalBytesMax = 16 * Unit,
+                OnDiskFull = () =>
+                {
+                    node.Overdraw();
+                    return true;
+                },
+            }
+        );
+        GraftNode started = await GraftNode.StartAsync(options, seams, _ => node.Machine, CancellationToken.None);
+        node.Database = new SqliteDatabase(started.Group(), node.Machine);
+        Exception? failure = await started.Failed;
+        Loop.Fail($"invariant violated: no node stops by itself: {node.Name} {failure?.Message}", failure?.ToString());
+    }
+
+    private void OnTurnEnded(SimulatedProcess process)
+    {
+        Nodes.ForEach(static node => node.EnforceCapacity());
+        if (process.Escaped is { } escaped)
+        {
+            Loop.Fail($"{process.Name} failed: {escaped.Message}", escaped.ToString());
+        }
+    }
+
+    private void Trace(string message) =>
+        _trace?.Invoke(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Loop.Elapsed.TotalSeconds, 8:0.000} "
+                    + $"[{string.Join(' ', Nodes.Select(static node => node.Disk.UsedBytes / Unit))}] {message}"
+            )
+        );
+}
