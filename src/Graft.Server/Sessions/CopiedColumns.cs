@@ -6,9 +6,9 @@ namespace Graft.Server;
 /// <summary>Makes a statement that copies a table fail if a double-quoted source column doesn't exist.</summary>
 /// <remarks>
 /// SQLite reads such a name as a string (https://sqlite.org/quirks.html#dblquote), so a table rebuild would store the
-/// name in every row. A name in backticks is never a string, so this class changes the quotes. Disabling
-/// <c>SQLITE_DBCONFIG_DQS_DML</c> instead would also break the strings in conditions, views and triggers. The text is
-/// changed before it is replicated, so all members agree on the result, whatever their version.
+/// name in every row. A local libSQL file rejects all such strings (<c>DQS=0</c>), but applications of a server may
+/// rely on them. So this class finds the names that are meant as columns, and puts them in backticks, which never
+/// enclose a string. The text is changed before it is replicated, so all members agree on the result.
 /// </remarks>
 internal sealed class CopiedColumns
 {
@@ -41,12 +41,26 @@ internal sealed class CopiedColumns
         _table = at > 0 && name < _tokens.Count && IsName(name) ? name : 0;
     }
 
+    // The table that the statement drops or renames, if any.
+    private string? Removed =>
+        !Is(1, "TABLE"u8) ? null
+        : Is(0, "DROP"u8) ? TableAt(Is(2, "IF"u8) ? 4 : 2)
+        : Is(0, "ALTER"u8) && Level(0).Any(at => Is(at, "RENAME"u8) && Is(at + 1, "TO"u8)) ? TableAt(2)
+        : null;
+
+    private IEnumerable<string> Sources =>
+        Enumerable
+            .Range(0, _tokens.Count)
+            .Where(at => IsFrom(at) || Is(at, "JOIN"u8))
+            .Select(at => TableAt(at + 1))
+            .OfType<string>();
+
     private int AfterTable => _table + (Is(_table + 1, "AS"u8) ? 3 : 1);
 
     /// <summary>
     /// Puts backticks around the columns that <c>INSERT … SELECT</c> and <c>CREATE TABLE … AS</c> copy.
     /// </summary>
-    /// <param name="statements">The statements of one request, one per item.</param>
+    /// <param name="statements">The statements of one script or batch, one per item.</param>
     /// <param name="describe">Describes a query against the committed schema.</param>
     internal static async ValueTask<IReadOnlyList<SqlStatement>> RequoteAsync(
         IReadOnlyList<SqlStatement> statements,
@@ -58,14 +72,20 @@ internal sealed class CopiedColumns
             return statements;
         }
 
+        Dictionary<string, int> removedAt = [];
+        foreach ((int at, SqlStatement statement) in statements.Index())
+        {
+            if (Read(statement)?.Removed is { } removed)
+            {
+                removedAt[removed] = at;
+            }
+        }
+
         SqlStatement[] result = [.. statements];
         Dictionary<string, string[]> tables = [];
         foreach ((int at, SqlStatement statement) in statements.Index())
         {
-            if (
-                statement.Sql.Length > StatementLengthMax
-                || new CopiedColumns(statement.Sql) is not { _table: > 0 } copy
-            )
+            if (Read(statement) is not { _table: > 0 } copy)
             {
                 continue;
             }
@@ -76,16 +96,22 @@ internal sealed class CopiedColumns
                 tables[table] = copy.ReadNames(copy._table + 1);
             }
 
-            copy.Find(tableColumns: []);
-            if (copy._columns.Count > 0 && !copy.Is(copy.AfterTable, "("u8))
+            // The table is looked up only if its columns can make a difference.
+            string[] listed = copy.ReadNames(copy.AfterTable);
+            bool isRebuild = copy.Sources.Any(source => removedAt.GetValueOrDefault(source) > at);
+            if (copy.Find(listed, isRebuild) && !copy.Is(0, "CREATE"u8))
             {
                 if (!tables.TryGetValue(table, out string[]? columns))
                 {
                     SqlDescription description = await describe(new SqlStatement($"SELECT * FROM {Quote(table)}"));
-                    tables[table] = columns = [.. description.Columns.Select(static each => NameText.Fold(each.Name))];
+                    columns = description.Failure is { Code: not ResultCode.Error }
+                        ? listed
+                        : tables[table] = [.. description.Columns.Select(static each => NameText.Fold(each.Name))];
                 }
 
-                copy.Find(columns);
+                // A rebuild's new table is unknown, or still has the old columns, until the transaction commits.
+                isRebuild |= listed.Except([.. columns, "rowid", "_rowid_", "oid"], StringComparer.Ordinal).Any();
+                copy.Find(listed.Length > 0 ? listed : columns, isRebuild);
             }
 
             result[at] = copy._columns.Count > 0 ? statement with { Sql = copy.Requote() } : statement;
@@ -93,6 +119,9 @@ internal sealed class CopiedColumns
 
         return result;
     }
+
+    private static CopiedColumns? Read(SqlStatement statement) =>
+        statement.Sql.Length > StatementLengthMax ? null : new CopiedColumns(statement.Sql);
 
     private static bool MayCopy(string sql) =>
         sql.Contains('"', StringComparison.Ordinal)
@@ -121,26 +150,25 @@ internal sealed class CopiedColumns
         return output.Append(Encoding.UTF8.GetString(_sql.Span[written..])).ToString();
     }
 
-    private void Find(string[] tableColumns)
+    // Returns whether the result may depend on the definition of the target table.
+    private bool Find(string[] targets, bool isRebuild)
     {
         _columns.Clear();
-        if (Is(0, "CREATE"u8))
-        {
-            ReadQuery(0, targets: null);
-        }
-        else
-        {
-            ReadQuery(AfterTable, Is(AfterTable, "("u8) ? ReadNames(AfterTable) : tableColumns);
-        }
+
+        // Tools that generate migrations quote every name, and put strings in single quotes.
+        isRebuild |= Is(AfterTable, "("u8) && Level(AfterTable + 1).All(at => Is(at, ","u8) || IsQuoted(at));
+        bool isUndecided = ReadQuery(_table, Is(0, "CREATE"u8) ? null : targets, isRebuild);
 
         // Subqueries that supply rows, and common table expressions without a column list.
         for (int at = 0; at < _tokens.Count; at++)
         {
             if (Is(at + 1, "("u8) && (IsFrom(at) || Is(at, "JOIN"u8) || (Is(at, "AS"u8) && !Is(at - 1, ")"u8))))
             {
-                ReadQuery(at + 2, targets: null);
+                isUndecided |= ReadQuery(at + 2, targets: null, isRebuild);
             }
         }
+
+        return isUndecided;
     }
 
     // Reads the names in a parenthesized list of columns or column definitions.
@@ -158,9 +186,10 @@ internal sealed class CopiedColumns
         Is(at, "CONSTRAINT"u8) || Is(at, "PRIMARY"u8) || Is(at, "FOREIGN"u8) || Is(at, "UNIQUE"u8) || Is(at, "CHECK"u8);
 
     // The targets are the columns that receive the results: empty if they are unknown, and null if the first SELECT of
-    // the query names them.
-    private void ReadQuery(int start, string?[]? targets)
+    // the query names them. Returns the same as Find.
+    private bool ReadQuery(int start, string?[]? targets, bool isRebuild)
     {
+        bool isUndecided = false;
         bool namesTargets = targets is null;
         foreach (int select in Level(start).Where(at => Is(at, "SELECT"u8)))
         {
@@ -185,11 +214,8 @@ internal sealed class CopiedColumns
                 ),
             ];
 
-            // A rebuild may also rename a column. Its new table is unknown, or still has the old columns, until the
-            // transaction commits.
-            bool isCopy =
-                (!namesTargets && targets.Length < results.Count)
-                || (fillsNamesake.Contains(true) && results.TrueForAll(static result => result.IsPlain));
+            // More results than targets also indicate an uncommitted table.
+            bool isCopy = isRebuild || (!namesTargets && targets.Length < results.Count);
             foreach ((int at, ResultColumn result) in results.Index())
             {
                 // An expression without an alias is named after its text, which therefore must not change.
@@ -197,8 +223,12 @@ internal sealed class CopiedColumns
                 {
                     _columns.Add(result.Quoted!.Value);
                 }
+
+                isUndecided |= result.Quoted is { } name && (targets.Length == 0 || !_columns.Contains(name));
             }
         }
+
+        return isUndecided;
     }
 
     private List<ResultColumn> ReadResults(int select, out bool hasFrom)
@@ -234,10 +264,11 @@ internal sealed class CopiedColumns
             at++;
         }
 
-        bool isQuoted = IsName(at) && _sql.Span[_tokens[at].Start] == '"' && !Is(at + 1, "."u8) && !Is(at + 1, "||"u8);
+        bool isQuoted = IsQuoted(at) && !Is(at + 1, "."u8) && !Is(at + 1, "||"u8);
         bool hasAlias = end - start > 2 && Is(end - 2, "AS"u8);
         bool isBare = end - start <= (hasAlias ? 3 : 2) && IsName(start);
-        bool isConverted = at == start + 2 && (Is(start, "CAST"u8) || Is(start, "COALESCE"u8) || Is(start, "IFNULL"u8));
+        bool isConverted =
+            at > start && Enumerable.Range(start, at - start).All(each => Is(each, "("u8) || IsConversion(each));
         return new ResultColumn(
             isQuoted ? at : null,
             isQuoted && (isBare || isConverted),
@@ -267,6 +298,19 @@ internal sealed class CopiedColumns
 
     private bool IsName(int at) => _tokens[at].Kind is SqlTokenKind.Word or SqlTokenKind.Name or SqlTokenKind.Text;
 
+    private bool IsQuoted(int at) => IsName(at) && _sql.Span[_tokens[at].Start] == '"';
+
+    // These functions are pointless on a constant, unlike date("now").
+    private bool IsConversion(int at) =>
+        IsName(at)
+        && FoldedNameAt(at) is "cast" or "coalesce" or "ifnull" or "nullif" or "lower" or "upper" or "trim" or "round";
+
+    private string? TableAt(int at)
+    {
+        at += Is(at + 1, "."u8) ? 2 : 0;
+        return at < _tokens.Count && IsName(at) ? FoldedNameAt(at) : null;
+    }
+
     private string NameAt(int at) =>
         NameText.Of(SqlTokenReader.NameOf(_sql.Span.Slice(_tokens[at].Start, _tokens[at].Length)));
 
@@ -274,7 +318,7 @@ internal sealed class CopiedColumns
 
     /// <summary>One expression of a <c>SELECT</c> list.</summary>
     /// <param name="Quoted">The token of the first operand, if that is an unqualified name in double quotes.</param>
-    /// <param name="IsPlain">Whether the result is that operand, at most with a cast or a default for NULL.</param>
+    /// <param name="IsPlain">Whether the result is that operand, at most with conversions.</param>
     /// <param name="Name">The case-folded name of the result, or null for an expression without an alias.</param>
     private readonly record struct ResultColumn(int? Quoted, bool IsPlain, string? Name);
 }

@@ -54,12 +54,16 @@ internal sealed class SqlConnection : ISqlConnection
         [
             .. statements.SelectMany(static (text, item) => text.Split().Select(one => (item, one))),
         ];
+        IReadOnlyList<SqlStatement> script = await RequoteAsync(
+            [.. all.Select(static each => each.Statement)],
+            cancellation
+        );
         var results = new List<SqlResult>();
         long steps = 0;
         for (int at = 0; at < all.Length && (results.Count == 0 || results[^1] is not SqlFailure); )
         {
             int count = CountJoined(all.AsSpan(at));
-            SqlStatement[] joined = [.. all.Skip(at).Take(count).Select(static each => each.Statement)];
+            SqlStatement[] joined = [.. script.Skip(at).Take(count)];
             SqlAnswer answer =
                 count == 1 && await TryHandleAsync(joined[0], cancellation) is { } known
                     ? new SqlAnswer([known], 0, null)
@@ -85,7 +89,7 @@ internal sealed class SqlConnection : ISqlConnection
 
         return statements.Count == 0
             ? new SqlAnswer([], 0, null)
-            : await RunAsync(statements, isOne: true, cancellation);
+            : await RunAsync(await RequoteAsync(statements, cancellation), isOne: true, cancellation);
     }
 
     public async IAsyncEnumerable<SqlResult> StreamAsync(
@@ -217,7 +221,6 @@ internal sealed class SqlConnection : ISqlConnection
             return new SqlAnswer([unknown], 0, null);
         }
 
-        statements = await RequoteAsync(statements, cancellation);
         SqlAnswer answer;
         if (IsAutocommit)
         {

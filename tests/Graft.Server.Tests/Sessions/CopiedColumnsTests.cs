@@ -17,7 +17,14 @@ public sealed class CopiedColumnsTests
     [InlineData("""WITH c AS (SELECT «a» FROM o) INSERT INTO n SELECT * FROM c JOIN (SELECT «b» FROM o)""")]
     [InlineData("""CREATE TEMP TABLE n AS SELECT «a», "x" AS kind, c FROM o UNION SELECT «a», "y", c FROM p""")]
     [InlineData("""CREATE TABLE n AS SELECT «a», coalesce("b", 0) FROM o""")]
-    [InlineData("""INSERT INTO n(a, b, admin, name) SELECT a, "new", role = "admin", "name" || a FROM o""")]
+    [InlineData("""INSERT INTO n(a, b, admin, name) SELECT a, «new», role = "admin", "name" || a FROM o""")]
+    [InlineData("""INSERT INTO log(rowid, event) SELECT id, "new" FROM o""")]
+    [InlineData("""INSERT INTO log(id, event) SELECT «id», "text" FROM o""")]
+    [InlineData("""INSERT INTO log("id", "event") SELECT id, «b» FROM o""")]
+    [InlineData("""INSERT INTO log(id, renamed) SELECT id, «b» FROM o""")]
+    [InlineData("""INSERT INTO log(id, event) SELECT id, lower(trim(«b»)) FROM main.o¶DROP TABLE IF EXISTS [O]""")]
+    [InlineData("""CREATE TABLE n AS SELECT a, «b» AS c, date("now") AS d FROM o¶ALTER TABLE o RENAME TO old""")]
+    [InlineData("""DROP TABLE o¶INSERT INTO log SELECT id, "text" FROM o¶DROP TABLE p¶ALTER TABLE o RENAME a TO b""")]
     [InlineData("""INSERT INTO n(a, b) SELECT "a", "b" WHERE NOT EXISTS (SELECT "a" FROM n)""")]
     [InlineData("""INSERT INTO n(a, b) VALUES ("a", (SELECT "b" FROM o))""")]
     [InlineData("""INSERT INTO "n" SELECT «only» FROM "o";""")]
@@ -62,7 +69,9 @@ public sealed class CopiedColumnsTests
             "CREATE TABLE n(a, b)",
             """CREATE TRIGGER t AFTER INSERT ON n BEGIN UPDATE n SET b = b || "+trigger"; END"""
         );
+        const string Mixed = """INSERT INTO m(a, renamed) SELECT a, "b" FROM o""";
         string script = JsonValue.Create($"{Copy}; DROP TABLE o").ToJsonString();
+        string mixed = JsonValue.Create($"CREATE TABLE m(a, renamed); {Mixed}; DROP TABLE o").ToJsonString();
 
         string[] failures =
         [
@@ -71,9 +80,18 @@ public sealed class CopiedColumnsTests
             await RunAsync("BEGIN", Copy, "DROP TABLE o", "COMMIT"),
             await RunAsync("SELECT 1", "BEGIN", Copy, "DROP TABLE o", "COMMIT"),
             await server.Client.PostAsync("/v2/pipeline", $$"""{"requests":[{"type":"sequence","sql":{{script}}}]}"""),
+            await RunAsync("BEGIN", "CREATE TABLE m(a, renamed)", Mixed, "DROP TABLE o", "COMMIT"),
+            await server.Client.PostAsync(
+                "/v2/pipeline",
+                $$"""
+                {"requests":[{"type":"sequence","sql":"BEGIN; CREATE TABLE m(a, renamed)"},
+                {"type":"sequence","sql":{{JsonValue.Create(Mixed).ToJsonString()}}},{"type":"close"}]}
+                """
+            ),
+            await server.Client.PostAsync("/v2/pipeline", $$"""{"requests":[{"type":"sequence","sql":{{mixed}}}]}"""),
         ];
         string rows = await RunAsync("""INSERT INTO n("a", "b") SELECT "a", "b" FROM v""", "SELECT * FROM n");
-        string constant = await RunAsync("""INSERT INTO n SELECT a, "text" FROM o""", "SELECT b FROM n");
+        string constant = await RunAsync("""INSERT INTO n SELECT "a", "text" FROM o""", "SELECT b FROM n");
 
         Assert.Matches("^200 .*text.*trigger", constant);
         Assert.All(failures, static text => Assert.Contains("no such column: b", text, StringComparison.Ordinal));
