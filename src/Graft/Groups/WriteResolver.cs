@@ -137,7 +137,7 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
     {
         bool isVoid = path.Applier.State.Executions.Voids.IsVoid(write.Entry.Index)
             ?? throw new UnknownOutcomeException(
-                $"Entry {write.Entry} was committed, but is too old for this node to tell whether it was applied.",
+                $"Entry {write.Entry} was committed, but is too old for this node to determine whether it was applied.",
                 write
             );
         if (isVoid && !Planted.VoidTakenForDone)

@@ -135,7 +135,7 @@ public interface IDiskStateMachine : IStateMachine
     /// <param name="cancelsReaders">Whether to cancel the oldest readers if they keep space from being freed.</param>
     internal void ReclaimSpace(bool cancelsReaders) { }
 
-    /// <summary>Tells the state machine how to ask for disk space. Called before the state is opened.</summary>
+    /// <summary>Registers the callback that requests disk space. Called before the state is opened.</summary>
     /// <param name="report">Reports from any thread that work other than a command was refused.</param>
     internal void ReportShortagesTo(Action report) { }
 
