@@ -69,10 +69,11 @@ public sealed class ReportedOutcomeTests : IDisposable
         (string[] Sql, int ExitCode, string Output)[] writes =
         [
             (["CREATE TABLE t(a UNIQUE)", "INSERT INTO t VALUES ('ada') RETURNING a"], 0, "ada"),
-            (["INSERT INTO t VALUES ('ada')"], 7, "NOT applied"),
+            (["INSERT INTO t VALUES ('ada')"], 7, "UNIQUE constraint failed"),
+            (["INSERT INTO missing VALUES ('ada')"], 7, "NOT applied"),
             (["INSERT INTO t VALUES ('ada')", "INSERT INTO t VALUES ('bob')"], 7, "PARTIAL"),
             (["INSERT INTO t VALUES ('eve')", "INSERT INTO t VALUES ('ada')"], 7, "unless"),
-            (["INSERT OR FAIL INTO t VALUES ('joe'), ('ada')"], 7, "RAISE(FAIL)"),
+            (["INSERT OR FAIL INTO t VALUES ('joe'), ('ada')"], 7, "possibly PARTIAL"),
             (["INSERT INTO t VALUES (1) RETURNING zeroblob(300000)"], 9, "too large"),
         ];
 
@@ -98,6 +99,31 @@ public sealed class ReportedOutcomeTests : IDisposable
         {
             TestTerminal run = await new TestTerminal().ExpectAsync(code, "command", "--resolve", id, "-c", peer);
             Assert.Contains(text, run.Out + run.Talk, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_statement_is_reported_as_not_applied_only_if_it_kept_no_rows()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        const string Trigger =
+            "CREATE TRIGGER r BEFORE INSERT ON t WHEN (SELECT count(*) FROM t) BEGIN SELECT RAISE(FAIL, 'no'); END";
+        (string Schema, string Verb, string Outcome, string Rows)[] cases =
+        [
+            ("(failed UNIQUE)", "INSERT", "not-applied", ""),
+            ("(a UNIQUE)", "insert or fail", "partial", "1"),
+            ("(a UNIQUE ON CONFLICT FAIL)", "INSERT", "partial", "1"),
+            ($"(a); {Trigger}", "INSERT", "partial", "1"),
+        ];
+
+        foreach ((string schema, string verb, string outcome, string rows) in cases)
+        {
+            await server.WriteAsync($"DROP TABLE IF EXISTS t; CREATE TABLE t{schema}");
+            string[] typed = ["command", "--continue-on-error", $"{verb} INTO t VALUES (1), (1)", "--json"];
+            TestTerminal run = await new TestTerminal().ExpectAsync(7, [.. typed, "-c", server.Peer]);
+
+            Assert.Contains($"\"outcome\":\"{outcome}\"", run.Out + run.Talk, StringComparison.Ordinal);
+            Assert.Equal(rows, await server.ReadAsync("SELECT * FROM t"));
         }
     }
 

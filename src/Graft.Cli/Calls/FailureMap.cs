@@ -206,22 +206,16 @@ internal static class FailureMap
         };
 
     /// <summary>Describes a SQL error of a request whose statements may have run outside a transaction.</summary>
-    internal static Failure OfStatements(SqlAnswer response, SqlFailure failure, string sql)
+    internal static Failure OfStatements(SqlAnswer response, SqlFailure failure, string sql, bool mayUseFail = true)
     {
-        const string MayKeepRows =
-            "outside a transaction, a statement that uses OR FAIL, ON CONFLICT FAIL or RAISE(FAIL) keeps the rows "
-            + "that it changed before the error";
-        if (response.Refusal is null && response.Results.Any(static result => result is not SqlFailure))
-        {
-            return OfSql(failure, sql, Outcome.Partial);
-        }
-
-        // The result doesn't identify the conflict resolution, which the schema can also choose.
-        Failure error = OfSql(failure, sql, Outcome.NotApplied);
-        bool hasConflict = response
-            .Results.OfType<SqlFailure>()
-            .Any(static each => ResultCode.Primary(each.Code) == ResultCode.Constraint);
-        return response.Refusal is null && hasConflict ? error with { Facts = [.. error.Facts, MayKeepRows] } : error;
+        bool mayKeepRows = mayUseFail && KeptRows.HasConflict(response);
+        Outcome outcome =
+            response.Refusal is null && response.Results.Any(static result => result is not SqlFailure)
+                ? Outcome.Partial
+            : mayKeepRows ? Outcome.PossiblyPartial
+            : Outcome.NotApplied;
+        Failure error = OfSql(failure, sql, outcome);
+        return mayKeepRows ? error with { Facts = [.. error.Facts, KeptRows.Explanation] } : error;
     }
 
     private static Failure OfUnknown(

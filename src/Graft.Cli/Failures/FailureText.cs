@@ -82,7 +82,7 @@ internal static class FailureText
                     failure.Outcome switch
                     {
                         Outcome.NotApplied => "not-applied",
-                        Outcome.Partial => "partial",
+                        Outcome.Partial or Outcome.PossiblyPartial => "partial",
                         _ => "unknown",
                     }
                 );
@@ -137,6 +137,7 @@ internal static class FailureText
         {
             Outcome.NotApplied => "NOT applied",
             Outcome.Partial => "PARTIAL - the statements without an error were applied",
+            Outcome.PossiblyPartial => "possibly PARTIAL - check the data before you retry",
             Outcome.Unknown => "UNKNOWN - the request may have been applied, or may still be",
             _ => null,
         };

@@ -12,6 +12,9 @@ internal enum Outcome
     /// <summary>Some statements took effect, and others didn't.</summary>
     Partial,
 
+    /// <summary>Every statement failed, but may have kept some of its changes.</summary>
+    PossiblyPartial,
+
     /// <summary>The command may have been applied, or may be applied later.</summary>
     Unknown,
 }

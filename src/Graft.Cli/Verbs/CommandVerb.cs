@@ -70,12 +70,17 @@ internal static class CommandVerb
                 async (client, cancel) => await client.SendAsync(request, timeout, run.LongTimeout, cancel),
                 cancellation
             );
+            bool mayUseFail =
+                !isAtomic
+                && StateMachineResponse.OfProgram(written.Answer) is null
+                && KeptRows.HasConflict(SqlWire.DecodeAnswer(written.Answer))
+                && await KeptRows.MayUseFailAsync(connection, statement.Sql, cancellation);
             return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
             {
                 string sql = failure.Item >= 0 ? statements[failure.Item].Sql : "";
                 return isAtomic
                     ? FailureMap.OfSql(failure, sql, Outcome.NotApplied)
-                    : FailureMap.OfStatements(response, failure, sql);
+                    : FailureMap.OfStatements(response, failure, sql, mayUseFail);
             });
         });
     }

@@ -24,8 +24,7 @@ internal static class WriteLookup
 
         // A transaction ends at its first error.
         return
-            error.Outcome == Outcome.NotApplied
-            || response.Results.SkipLast(1).Any(static result => result is SqlFailure)
+            error.Outcome != Outcome.Partial || response.Results.SkipLast(1).Any(static result => result is SqlFailure)
             ? error
             : FailureMap.OfSql(failure, "", Outcome.None) with
             {
