@@ -5,8 +5,11 @@ namespace Graft.Server;
 /// <param name="application">The data of a <c>graft run</c> application, or null for another kind of node.</param>
 internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData? application)
 {
-    /// <summary>Throws unless the route can serve the named database. The caller isn't authenticated yet.</summary>
-    internal async ValueTask ValidateAsync(RequestContext exchange, DatabaseSelection selects)
+    /// <summary>Rejects the request unless the route can serve the named database.</summary>
+    /// <param name="exchange">The request, whose caller isn't authenticated yet.</param>
+    /// <param name="selects">The databases that the route can serve.</param>
+    /// <param name="requiresLogin">Whether only authenticated callers may learn which databases exist.</param>
+    internal async ValueTask ValidateAsync(RequestContext exchange, DatabaseSelection selects, bool requiresLogin)
     {
         if (exchange.Parameters.Find("database") is not { } name || (application is null && name == OwnDatabase.Name))
         {
@@ -39,10 +42,11 @@ internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData?
         };
         if (!isServed)
         {
-            throw new RequestRefusedException(
+            var refusal = new RequestRefusedException(
                 $"database '{name}' doesn't exist, or this endpoint can't select it; omit the database parameter, or "
                     + "read that database with /db/query or /db/backup"
             );
+            exchange.PendingRefusal = requiresLogin ? refusal : throw refusal;
         }
     }
 

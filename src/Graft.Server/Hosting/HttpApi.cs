@@ -115,7 +115,11 @@ internal sealed class HttpApi : IAsyncDisposable
         Route? found = Array.Find(_routes, route => route.Matches(path))
             ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
         bool isSocket = context.WebSockets.IsWebSocketRequest;
-        await _database.ValidateAsync(exchange, isSocket ? DatabaseSelection.Default : found?.Selects ?? default);
+        await _database.ValidateAsync(
+            exchange,
+            isSocket ? DatabaseSelection.Default : found?.Selects ?? default,
+            _logins.IsOn
+        );
         if (isSocket)
         {
             // libSQL clients connect to the configured URL, so accept a WebSocket on any path.

@@ -54,6 +54,9 @@ internal sealed class RequestContext(
     /// <summary>Whether the response is embedded in a gRPC response, which has its own status for failures.</summary>
     internal bool IsWithinCall { get; init; }
 
+    /// <summary>An error that only an authenticated caller may see. <see cref="Admit"/> throws it.</summary>
+    internal RequestRefusedException? PendingRefusal { private get; set; }
+
     /// <summary>Canceled when the client disconnects.</summary>
     internal CancellationToken Aborted => context.RequestAborted;
 
@@ -91,6 +94,10 @@ internal sealed class RequestContext(
         }
 
         (Caller, _share, _isAdmitted) = (caller, null, true);
+        if (PendingRefusal is { } refusal)
+        {
+            throw refusal;
+        }
     }
 
     /// <exception cref="RequestRefusedException">The caller lacks a permission, which the message names.</exception>

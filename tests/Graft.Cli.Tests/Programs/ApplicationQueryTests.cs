@@ -187,6 +187,39 @@ public sealed class ApplicationQueryTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task Only_an_authenticated_caller_learns_whether_a_database_exists()
+    {
+        using var scratch = new ScratchDirectory();
+        string secret = scratch.PathOf("secret");
+        await File.WriteAllTextAsync(secret, new string('s', 32), Token);
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(secret, UnixFileMode.UserRead);
+        }
+
+        await using ApplicationServer node = await ApplicationServer.StartAsync(
+            options => options.SecretFile = secret,
+            "shop.db"
+        );
+        await node.RestoreAsync(node.WriteDatabase("shop.db", Shop), "--secret-file", secret);
+        await node.RunAsync("user", "add", "ann", "read", "--no-password", "--secret-file", secret);
+        string token = (await node.RunAsync("token", "create", "ann", "--secret-file", secret)).Out.Trim();
+
+        foreach (string path in (string[])["/status", "/livez", "/ui/", "/missing", "/v1/batch", "/v2/pipeline"])
+        {
+            string? body = path.StartsWith("/v", StringComparison.Ordinal) ? "{}" : null;
+            Assert.Equal(
+                await node.SendAsync($"{path}?database=shop.db", body),
+                await node.SendAsync($"{path}?database=other", body)
+            );
+        }
+
+        Assert.Matches("^400 .*other", await node.SendAsync("/status?database=other", null, token));
+        Assert.Matches("^400 .*other", await node.SendAsync("/v2/pipeline?database=other", "{}", token));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task No_route_accepts_an_unknown_database()
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");

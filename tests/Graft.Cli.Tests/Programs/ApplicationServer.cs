@@ -146,7 +146,7 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
         (await RunAsync(["query", .. typed, "-o", "csv", "--no-header"])).Out.ReplaceLineEndings(" ").Trim();
 
     /// <summary>Sends an HTTP request, and returns the status code and the body.</summary>
-    internal async Task<string> SendAsync(string path, string? body = null)
+    internal async Task<string> SendAsync(string path, string? body = null, string? token = null)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var request = new HttpRequestMessage(
@@ -156,6 +156,7 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
         {
             Content = body is null ? null : new StringContent(body, null, "application/json"),
         };
+        request.Headers.Authorization = token is null ? null : new("Bearer", token);
         using HttpResponseMessage response = await http.SendAsync(request, Token);
         return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Token)}";
     }
