@@ -95,7 +95,14 @@ internal static class RestoreVerb
                 run.Inform($"read from {given}: {(await archive.WriteAsync(run, given, file, cancellation)).Place}");
             }
 
-            LocalDatabase source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out bool usesLocalTime);
+            LocalDatabase source = Read(
+                file,
+                scratch,
+                run.SqliteLibrary,
+                SqlTimeZone.Utc,
+                out bool usesLocalTime,
+                run.Inform
+            );
             (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = ([], 0, false, 0);
             bool isUnreadable = false;
             try
@@ -215,7 +222,7 @@ internal static class RestoreVerb
             // The next attempt reports the error.
         }
 
-        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _).Path;
+        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _, run.Inform).Path;
     }
 
     private static string Unpack(string path, ScratchDirectory scratch)
@@ -233,7 +240,8 @@ internal static class RestoreVerb
         ScratchDirectory scratch,
         string? library,
         SqlTimeZone timeZone,
-        out bool usesLocalTime
+        out bool usesLocalTime,
+        Action<string>? inform = null
     )
     {
         usesLocalTime = false;
@@ -257,7 +265,13 @@ internal static class RestoreVerb
             {
                 using TextSource source = TextSource.Open(path);
                 using StreamReader text = source.OpenSql();
-                usesLocalTime = DatabaseFile.Make(copy, text, library, timeZone);
+                var counters = new DumpCounters();
+                usesLocalTime = DatabaseFile.Make(copy, text, library, timeZone, counters);
+                if (counters.Note is { } note)
+                {
+                    inform?.Invoke(note);
+                }
+
                 if (new FileInfo(copy).Length == 0)
                 {
                     // A failed export leaves an empty file or only comments. Restoring such a file would erase all

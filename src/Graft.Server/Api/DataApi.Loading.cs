@@ -29,7 +29,8 @@ internal sealed partial class DataApi
             text = LoadHead + text[DumpHead.Length..];
         }
 
-        var request = new SqlRequest([new SqlStatement(new DumpCounters().RewriteScript(text))])
+        var counters = new DumpCounters();
+        var request = new SqlRequest([new SqlStatement(counters.RewriteScript(text))])
         {
             AllOrNothing = true,
             StepBudget = budget,
@@ -39,7 +40,8 @@ internal sealed partial class DataApi
             exchange,
             await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted),
             request.Statements,
-            body.Span.StartsWith(D1Head)
+            body.Span.StartsWith(D1Head),
+            counters.Note
         );
     }
 
@@ -78,12 +80,13 @@ internal sealed partial class DataApi
             throw new RequestRefusedException("no statements");
         }
 
-        await using FileStream? rewritten = await CopyScriptAsync(text, Stream.Null, exchange.Aborted)
+        var counters = new DumpCounters();
+        await using FileStream? rewritten = await CopyScriptAsync(counters, text, Stream.Null, exchange.Aborted)
             ? File.Create(cluster.Options.NewUpload(), 1 << 16, FileOptions.DeleteOnClose)
             : null;
         if (rewritten is not null)
         {
-            await CopyScriptAsync(text, rewritten, exchange.Aborted);
+            await CopyScriptAsync(new DumpCounters(), text, rewritten, exchange.Aborted);
             text = rewritten;
         }
 
@@ -98,7 +101,7 @@ internal sealed partial class DataApi
             progress,
             exchange.Aborted
         );
-        await RespondToLoadAsync(exchange, written, Loaded, head.AsSpan().StartsWith(D1Head));
+        await RespondToLoadAsync(exchange, written, Loaded, head.AsSpan().StartsWith(D1Head), counters.Note);
 
         static void ThrowIfTooLong(long bytes)
         {
@@ -115,11 +118,16 @@ internal sealed partial class DataApi
     }
 
     // Returns whether the copy differs from the script.
-    private static async Task<bool> CopyScriptAsync(Stream script, Stream copy, CancellationToken cancellation)
+    private static async Task<bool> CopyScriptAsync(
+        DumpCounters counters,
+        Stream script,
+        Stream copy,
+        CancellationToken cancellation
+    )
     {
         script.Position = 0;
         using var text = new StreamReader(script, bufferSize: 1 << 16, leaveOpen: true);
-        return await Task.Run(() => DumpCounters.Copy(text, copy, cancellation), cancellation);
+        return await Task.Run(() => counters.RewriteScript(text, copy, cancellation), cancellation);
     }
 
     private static void ThrowIfNotText(ReadOnlySpan<byte> head)
@@ -164,9 +172,15 @@ internal sealed partial class DataApi
         RequestContext exchange,
         SqlWritten written,
         IReadOnlyList<SqlStatement> statements,
-        bool isOfD1
+        bool isOfD1,
+        string? note
     )
     {
+        if (note is not null)
+        {
+            exchange.SetHeader("X-Graft-Note", note);
+        }
+
         exchange.Response.StatusCode = written.Answer.FirstFailure is null
             ? StatusCodes.Status200OK
             : StatusCodes.Status400BadRequest;

@@ -19,7 +19,7 @@ internal sealed class OriginPolicy(IEnumerable<string> allowed)
         "Content-Type, Idempotency-Key, Last-Event-ID, X-Libsql-Client-Version, Cache-Control, Authorization";
 
     private const string ExposedHeaders =
-        "X-Graft-Index, X-Graft-Level, X-Graft-Outcome, X-Graft-Transaction, "
+        "X-Graft-Index, X-Graft-Level, X-Graft-Note, X-Graft-Outcome, X-Graft-Transaction, "
         + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
     private const string PreflightSeconds = "600";

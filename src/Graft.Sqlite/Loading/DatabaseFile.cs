@@ -97,7 +97,10 @@ public sealed class DatabaseFile : IDisposable
     /// <exception cref="DatabaseFileException">
     /// A statement failed. The partially written file is left in place.
     /// </exception>
-    public static bool Make(string path, TextReader sql, string? library, SqlTimeZone timeZone)
+    public static bool Make(string path, TextReader sql, string? library, SqlTimeZone timeZone) =>
+        Make(path, sql, library, timeZone, new DumpCounters());
+
+    internal static bool Make(string path, TextReader sql, string? library, SqlTimeZone timeZone, DumpCounters counters)
     {
         ArgumentNullException.ThrowIfNull(timeZone);
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -120,7 +123,6 @@ public sealed class DatabaseFile : IDisposable
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
             using var vectors = new VectorSearch(connection);
-            var counters = new DumpCounters();
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {

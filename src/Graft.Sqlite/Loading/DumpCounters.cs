@@ -53,15 +53,18 @@ internal sealed class DumpCounters(bool needsHead = false)
     }
 
     /// <summary>Rewrites a script of any length as UTF-8, and returns whether a statement changed.</summary>
-    internal static bool Copy(TextReader script, Stream output, CancellationToken cancellation)
+    internal static bool Copy(TextReader script, Stream output, CancellationToken cancellation) =>
+        new DumpCounters().RewriteScript(script, output, cancellation);
+
+    /// <inheritdoc cref="Copy"/>
+    internal bool RewriteScript(TextReader script, Stream output, CancellationToken cancellation)
     {
-        var counters = new DumpCounters();
         var statements = new StatementReader(script);
         bool isChanged = false;
         for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
         {
             cancellation.ThrowIfCancellationRequested();
-            byte[]? rewritten = counters.Rewrite(statement);
+            byte[]? rewritten = Rewrite(statement);
             isChanged |= rewritten is not null;
             output.Write(rewritten ?? statement);
         }

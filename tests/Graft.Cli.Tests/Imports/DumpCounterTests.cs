@@ -44,6 +44,11 @@ public sealed class DumpCounterTests(ImportServer server) : IClassFixture<Import
         Assert.Equal("old,5 tag,9", await LoadAsync(() => server.RunAsync(0, "import", batches)));
         Assert.Equal("old,5 tag,9", await LoadAsync(() => server.PostAsync("/db/load", dump, "text/plain")));
         Assert.Equal(
+            counters.Contains("delete", StringComparison.OrdinalIgnoreCase)
+                && !counters.Contains("WHERE", StringComparison.Ordinal),
+            server.Headers.Contains("X-Graft-Note: skipped", StringComparison.Ordinal)
+        );
+        Assert.Equal(
             "old,2 tag,9",
             await LoadAsync(() => server.RunAsync(0, "restore", whole, "--yes", "--no-safety-copy"))
         );
@@ -86,10 +91,14 @@ public sealed class DumpCounterTests(ImportServer server) : IClassFixture<Import
     [Fact]
     public async Task A_skipped_reset_is_reported()
     {
-        string path = await server.SaveAsync("noted.sql", $"{Head}DELETE FROM sqlite_sequence;\nCOMMIT;");
+        string path = await server.SaveAsync(
+            "noted.sql",
+            $"{Head}CREATE TABLE IF NOT EXISTS old{Key};\nDELETE FROM sqlite_sequence;\nCOMMIT;"
+        );
         string[][] commands =
         [
             ["import", path],
+            ["restore", path, "--yes", "--no-safety-copy"],
             ["command", "-f", path],
             ["sql", $".read '{path}'"],
         ];

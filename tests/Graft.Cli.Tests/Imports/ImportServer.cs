@@ -8,6 +8,9 @@ public sealed class ImportServer : IAsyncLifetime
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
     private ArchivedServer _server = null!;
 
+    /// <summary>The headers of the response to the last POST request.</summary>
+    internal string Headers { get; private set; } = "";
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync() => _server = await ArchivedServer.StartAsync();
@@ -41,6 +44,7 @@ public sealed class ImportServer : IAsyncLifetime
         );
         string text = await response.Content.ReadAsStringAsync(Token);
         Assert.True(response.IsSuccessStatusCode && !text.Contains("\"error\"", StringComparison.Ordinal), text);
+        Headers = response.Headers.ToString();
         return text;
     }
 
