@@ -40,16 +40,18 @@ internal sealed class CapturedSchema
         SqlByteWriter writer,
         ReadOnlySpan<byte> type,
         ReadOnlySpan<byte> sql,
-        AlterMode mode = default
+        AlterMode mode = default,
+        bool altersVirtual = false
     )
     {
         int start = writer.Length;
         writer.WriteBlob(type);
         writer.WriteBlob(sql);
-        if (mode != AlterMode.Default)
+        if (mode != AlterMode.Default || altersVirtual)
         {
             // Subscribers of version 0.3.0 ignore the rest of the record.
             writer.Write((byte)mode);
+            writer.Write((byte)(altersVirtual ? 1 : 0));
         }
 
         ChangeRecord.Frame(writer, start, ChangeRecordKind.Schema);

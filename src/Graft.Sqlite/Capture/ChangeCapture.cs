@@ -167,7 +167,7 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         {
             SqlToken last = tokens[tokens.Count - 1];
             AlterMode mode = ReadAlterMode(before, isRename: added.Count > 0);
-            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)], mode);
+            AddSchema(table.Name, table.Type, sql[tokens[0].Start..(last.Start + last.Length)], mode, table.IsVirtual);
         }
 
         // A subscriber that didn't follow the table under its old name gets a reset.
@@ -208,9 +208,15 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         }
     }
 
-    private void AddSchema(byte[] table, ReadOnlySpan<byte> type, ReadOnlySpan<byte> sql, AlterMode mode = default)
+    private void AddSchema(
+        byte[] table,
+        ReadOnlySpan<byte> type,
+        ReadOnlySpan<byte> sql,
+        AlterMode mode = default,
+        bool altersVirtual = false
+    )
     {
-        CapturedSchema.WriteRecord(_record, type, sql, mode);
+        CapturedSchema.WriteRecord(_record, type, sql, mode, altersVirtual);
         AddRecord(table, CapturedTable.Describe(table, hasRowId: false, []));
     }
 

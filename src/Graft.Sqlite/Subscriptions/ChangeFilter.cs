@@ -104,7 +104,10 @@ internal sealed class ChangeFilter
                 if (isRedacted && kind == ChangeRecordKind.Schema)
                 {
                     ReadOnlySpan<byte> body = BlobAt(record[1..]);
-                    WriteSchema(kept, BlobAt(body), BlobAt(AfterBlob(body)));
+
+                    // The subscriber lacks a virtual table, whose definition was withheld.
+                    bool altersVirtual = AfterBlob(AfterBlob(body)) is [_, 1, ..];
+                    WriteSchema(kept, BlobAt(body), altersVirtual ? [] : BlobAt(AfterBlob(body)));
                 }
                 else if (isRedacted && kind == ChangeRecordKind.Fragment)
                 {

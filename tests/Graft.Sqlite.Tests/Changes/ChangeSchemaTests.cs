@@ -94,9 +94,10 @@ public sealed class ChangeSchemaTests
     )]
     [InlineData("CREATE VIEW t AS SELECT 'x'", "")]
     [InlineData("CREATE VIRTUAL TABLE t USING fts5(a, content=x); DROP TABLE t", "|DROP TABLE IF EXISTS \"t\"")]
+    [InlineData("CREATE VIRTUAL TABLE t USING fts5(a); ALTER TABLE t RENAME TO u", "|")]
     public async Task A_user_who_may_not_read_the_schema_sees_only_columns_and_keys(string sql, string visible)
     {
-        await using TestDatabase database = await OpenAsync("read:t");
+        await using TestDatabase database = await OpenAsync("read:t", "read:u");
         await using ChangeSubscription ada = database.Subscribe(new ChangeStreamOptions { User = "ada", From = 0 });
 
         await database.WriteAsync(sql);
