@@ -70,13 +70,16 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
         return ReleasedBytes;
     }
 
-    // A message has the ID of version 0.3.0 only if that version builds the same message. Any other part of a
-    // transaction names its range of changes.
+    // A message has the ID and body of version 0.3.0 only if that version splits the transaction in the same way. Any
+    // other part of a transaction names its range of changes.
+    private bool NamesRange(long position, bool isLast) =>
+        _copy is null && !(_part == 0 && isLast) && BytesMax(position) != ReleasedBytes;
+
     private string IdOf(long position, bool isLast)
     {
         string id = string.Create(CultureInfo.InvariantCulture, $"msg_{webhook.Id}_{position}_{_part}");
         return _copy is not null ? $"{id}_copy{_copy}"
-            : (_part == 0 && isLast) || BytesMax(position) == ReleasedBytes ? id
+            : !NamesRange(position, isLast) ? id
             : string.Create(CultureInfo.InvariantCulture, $"{id}_{_first}_{_count}");
     }
 
@@ -109,6 +112,14 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
         ChangeJson.WriteText(json, "copy", _copy);
         json.Name("part");
         json.Number(_part);
+        if (NamesRange(change.Position, isLast))
+        {
+            // No leader can know whether a rejected message was accepted earlier, because that response may have been
+            // lost. The offset identifies each change, however the transaction is split.
+            json.Name("offset");
+            json.Number(_first);
+        }
+
         json.Name("last");
         json.Boolean(isLast);
         json.Name("changes");

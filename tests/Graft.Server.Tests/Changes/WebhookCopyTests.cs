@@ -120,6 +120,23 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
+    public async Task Offsets_identify_accepted_changes_that_are_repeated_in_smaller_parts()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartServerAsync();
+        using var mirror = new WebhookMirror(receiver) { UsesOffsets = true };
+        Array.ForEach([204, 204, 410], receiver.Statuses.Enqueue);
+        await AddAsync(server, receiver, "\"rows\":false");
+        await ExecuteAsync(server, $"{Create}; {Fill}");
+        await WaitAsync(server, static progress => progress.IsSuspended);
+
+        receiver.BodyBytesMax = 20_000;
+        await server.Client.PostAsync("/api/v1/webhooks/resume?name=hook");
+
+        await mirror.AssertCatchesUpAsync(server, "big");
+    }
+
+    [Fact]
     public void A_webhook_without_limits_has_the_format_and_the_IDs_of_the_previous_release()
     {
         var webhook = new Webhook("h", "0", "", [], "");

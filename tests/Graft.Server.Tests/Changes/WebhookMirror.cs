@@ -13,10 +13,14 @@ internal sealed class WebhookMirror(WebhookReceiver receiver) : IDisposable
 {
     private readonly Dictionary<string, string> _bodies = [];
     private readonly HashSet<string> _processed = [];
+    private readonly Dictionary<long, int> _counts = [];
     private readonly Mirror _mirror = new();
 
     /// <summary>The number of messages that the receiver has rejected.</summary>
     internal int Rejected { get; private set; }
+
+    /// <summary>Whether to also recognize repeated changes by their offsets.</summary>
+    internal bool UsesOffsets { get; init; }
 
     public void Dispose() => _mirror.Dispose();
 
@@ -36,8 +40,12 @@ internal sealed class WebhookMirror(WebhookReceiver receiver) : IDisposable
         JsonNode data = JsonNode.Parse(request.Body)!["data"]!;
         if (_processed.Add(request.Id))
         {
-            foreach (JsonNode? change in data["changes"]!.AsArray())
+            long position = (long)data["position"]!;
+            int count = _counts.GetValueOrDefault(position);
+            int repeated = UsesOffsets && (int?)data["offset"] is { } offset ? count - offset : 0;
+            foreach (JsonNode? change in data["changes"]!.AsArray().Skip(repeated))
             {
+                _counts[position] = ++count;
                 _mirror.Apply(Parse(change!));
             }
         }
