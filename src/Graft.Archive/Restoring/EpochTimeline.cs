@@ -72,7 +72,7 @@ internal sealed class EpochTimeline
     /// <summary>Whether the original cluster, or another recovery of it, may have been used after an epoch.</summary>
     internal bool MayBeAbandoned(Epoch epoch) =>
         Array.Find(_periods, each => each.Epoch == epoch) is { } own
-        && (HasLaterSibling(own) || Array.Exists(_periods, other => Outlasts(other, own)));
+        && (HasLaterSibling(own) || Array.Exists(_periods, other => Outlasts(other, own) || MayOutlast(other, own)));
 
     /// <summary>Returns the time of an epoch's restore point, given the time of its last write.</summary>
     /// <returns>Null if either that time or the start of the epoch is unknown.</returns>
@@ -109,7 +109,10 @@ internal sealed class EpochTimeline
             own.Append(history?.Time)
                 .Where(time => time is { Year: > 1 } known && !ClockCheck.IsFuture(known, now))
                 .Max()
-        );
+        )
+        {
+            LastWrite = history?.Time,
+        };
     }
 
     // If the recovery left no gap in the indexes, the new epoch also archives the survivor's older entries.
@@ -122,6 +125,13 @@ internal sealed class EpochTimeline
         recovered.Epoch.Number > Math.Max(1, earlier.Epoch.Number)
         && earlier.Until > recovered.From
         && earlier.Until > recovered.Until;
+
+    // Version 0.3.0 leaves a recovery undated until its first write or heartbeat. The writes that it lacks may then be
+    // from before or after the recovery.
+    private static bool MayOutlast(EpochPeriod earlier, EpochPeriod recovered) =>
+        recovered.From is null
+        && earlier.Epoch.Number < recovered.Epoch.Number
+        && earlier.LastWrite > recovered.LastWrite;
 
     private bool HasLaterSibling(EpochPeriod own) =>
         Array.Exists(_periods, other =>
@@ -142,4 +152,8 @@ internal sealed class EpochTimeline
 /// <param name="Epoch">The epoch.</param>
 /// <param name="From">The start: the minimum value for a cluster's first epoch, and null if unknown.</param>
 /// <param name="Until">The time of the last write or heartbeat, if any.</param>
-internal sealed record EpochPeriod(Epoch Epoch, DateTimeOffset? From, DateTimeOffset? Until);
+internal sealed record EpochPeriod(Epoch Epoch, DateTimeOffset? From, DateTimeOffset? Until)
+{
+    /// <summary>The time of the last write, which may be inherited from an earlier epoch.</summary>
+    internal DateTimeOffset? LastWrite { get; init; }
+}

@@ -3,9 +3,8 @@ using Graft.Consensus;
 namespace Graft.Archive;
 
 /// <summary>
-/// A listing of one group's objects in the cluster's epoch and in later ones, and of the tails. A partial listing
-/// starts at the <i>chain</i>: the base snapshot and the log objects that restore the newest point. Its cost is
-/// independent of the older history.
+/// A listing of one group's objects, and of the tails. A partial listing starts at the <i>chain</i>: the base snapshot
+/// and the log objects that restore the newest point. Its cost is independent of the older history.
 /// </summary>
 internal sealed class ChainListing
 {
@@ -15,13 +14,15 @@ internal sealed class ChainListing
     private const int TailsMax = 8192;
 
     private readonly Dictionary<string, StoredObject> _byName = new(StringComparer.Ordinal);
+    private readonly int _epochLength;
 
     private ChainListing(List<StoredObject> ofGroup, string epoch, List<StoredObject> tails, bool isFull)
     {
         ILookup<int, StoredObject> byEpoch = ofGroup.ToLookup(each =>
             Math.Sign(string.CompareOrdinal(each.Name, 0, epoch, 0, epoch.Length))
         );
-        (Permanent, OfLaterEpochs) = ([.. byEpoch[0]], [.. byEpoch[1]]);
+        (OfEarlierEpochs, Permanent, OfLaterEpochs) = ([.. byEpoch[-1]], [.. byEpoch[0]], [.. byEpoch[1]]);
+        _epochLength = epoch.Length;
         (Tails, IsFull) = ([.. tails.TakeLast(TailsMax)], isFull);
         (CountOfGroup, Count) = (ofGroup.Count, ofGroup.Count + tails.Count);
         foreach (StoredObject each in Permanent.Concat(Tails))
@@ -35,6 +36,24 @@ internal sealed class ChainListing
 
     /// <summary>The group's objects in later epochs, which a restore would prefer to <see cref="Permanent"/>.</summary>
     internal IReadOnlyList<StoredObject> OfLaterEpochs { get; }
+
+    /// <summary>The group's objects in earlier epochs. A partial listing contains only the newest ones.</summary>
+    internal IReadOnlyList<StoredObject> OfEarlierEpochs { get; }
+
+    /// <summary>For each earlier epoch, where later listings of its heartbeats and log must start.</summary>
+    internal IReadOnlyList<(string Prefix, string After)> EarlierEnds =>
+        [
+            .. from names in OfEarlierEpochs
+                .Select(static each => each.Name)
+                .Where(static name => ObjectName.Parse(name) is HeartbeatName or LogName or BasePartName)
+                .GroupBy(name => name[.._epochLength], StringComparer.Ordinal)
+            from kind in (string[])[NameText.Heartbeat, NameText.Log]
+            let prefix = $"{names.Key}{kind}/"
+            select (
+                prefix,
+                names.LastOrDefault(name => name.StartsWith(prefix, StringComparison.Ordinal))?[..^1] ?? ""
+            ),
+        ];
 
     /// <summary>The newest tails, oldest first.</summary>
     internal IReadOnlyList<StoredObject> Tails { get; }
@@ -75,11 +94,18 @@ internal sealed class ChainListing
             return new(await store.ListAllAsync(all, cancellation), prefix, tails, isFull: start is null);
         }
 
+        List<StoredObject> earlier = [];
+        foreach ((string folder, string after) in start.EarlierEnds)
+        {
+            earlier.AddRange(await store.ListAllAsync(folder, cancellation, after));
+        }
+
         // Names sort as base, heartbeat, log, skip. The last listing therefore includes the skip markers, and later
         // epochs.
         string bases = $"{prefix}{NameText.Base}/";
         return new(
             [
+                .. earlier,
                 .. await store.ListAllAsync(bases, cancellation, $"{bases}{NameText.Of(start.Base.Value)}"),
                 .. await store.ListAllAsync($"{prefix}{NameText.Heartbeat}/", cancellation, start.HeartbeatsAfter),
                 .. await store.ListAllAsync(
@@ -106,4 +132,7 @@ internal sealed record ChainStart(LogIndex Base, LogIndex Log, string TailsAfter
 {
     /// <summary>A name that sorts before the newest heartbeat, or empty.</summary>
     internal string HeartbeatsAfter { get; init; } = "";
+
+    /// <inheritdoc cref="ChainListing.EarlierEnds"/>
+    internal IReadOnlyList<(string Prefix, string After)> EarlierEnds { get; init; } = [];
 }

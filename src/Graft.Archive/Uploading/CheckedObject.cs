@@ -16,8 +16,8 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     /// <summary>The entries of the group and epoch that a tail contains.</summary>
     internal IReadOnlyList<ArchivedSegment> Pieces { get; init; } = [];
 
-    /// <summary>The group's entries in later epochs that a tail contains.</summary>
-    internal IReadOnlyList<LogRun> OfLaterEpochs { get; init; } = [];
+    /// <summary>The group's entries in other epochs that a tail contains.</summary>
+    internal IReadOnlyList<LogRun> OfOtherEpochs { get; init; } = [];
 
     /// <summary>The timestamp of the first entry that has one, if known.</summary>
     internal DateTimeOffset? FirstTime { get; init; }
@@ -137,7 +137,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
                     .Runs.Where(run => name is TailName && run.Group == group.Id && run.Epoch == epoch)
                     .Select(run => new ArchivedSegment(name, run.First, run.Last, run.Time, listed.Bytes)),
             ],
-            OfLaterEpochs = [.. log.Runs.Where(run => run.Group == group.Id && run.Epoch.Value > epoch.Value)],
+            OfOtherEpochs = [.. log.Runs.Where(run => run.Group == group.Id && run.Epoch != epoch)],
             FirstTime = firstTime,
             LibraryChange = libraryChange,
             Switch = switchEntry,

@@ -116,6 +116,7 @@ internal sealed class RestoreChain
         // A listing starts after the given name, and a name's prefix sorts before the name.
         return new(BaseLast, log, tail[..Math.Max(0, tail.IndexOf('-', StringComparison.Ordinal))], objectsInAll)
         {
+            EarlierEnds = listing.EarlierEnds,
             HeartbeatsAfter = Heartbeats is [.., var last] ? $"{last.Prefix}{NameText.Of(last.Time)}" : "",
         };
     }

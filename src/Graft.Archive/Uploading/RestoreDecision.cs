@@ -5,7 +5,7 @@ namespace Graft.Archive;
 /// <summary>Asks the <see cref="RestorePlanner"/> whether a restore of the newest point would use a chain.</summary>
 /// <remarks>
 /// An intact chain isn't enough. A restore takes the end of the archive from the names of all objects, including
-/// corrupt ones and those of later epochs, and fails unless it can reach that end.
+/// corrupt ones and those of other epochs, and fails unless it can reach that end.
 /// </remarks>
 internal static class RestoreDecision
 {
@@ -27,6 +27,7 @@ internal static class RestoreDecision
         GroupListing seen = ListAsRestore(chain, listing, checks, LogIndex.Max(chain.Last, complete ?? default));
         GroupHistory[] usable = [.. seen.Histories.Where(each => each.Epoch != epoch), chain.History];
         Exception? failure = null;
+        bool isAmbiguous = false;
         try
         {
             if (new RestorePlanner(RestorePoint.Newest, seen, now).Plan(usable, null, null).History == chain.History)
@@ -37,9 +38,10 @@ internal static class RestoreDecision
         catch (Exception exception) when (exception is RestorePointUnavailableException or ArchiveException)
         {
             failure = exception as ArchiveException ?? exception.InnerException;
+            isAmbiguous = exception is RestorePointUnavailableException { Answer.Obstacle: RestoreObstacle.Recovery };
         }
 
-        if (FindOfLaterEpoch(listing, checks) is { } stray)
+        if (FindOfLaterEpoch(listing, checks, epoch) is { } stray)
         {
             return new(
                 ChainProblemKind.Gap,
@@ -51,6 +53,21 @@ internal static class RestoreDecision
             {
                 IsSnapshotUseless = true,
             };
+        }
+
+        if (isAmbiguous)
+        {
+            // Right after a recovery, the heartbeat that dates this epoch is still being uploaded.
+            return chain.Range is null || EpochTimeline.Of(seen, now).Clamp(epoch, now) is null
+                ? null
+                : new(
+                    ChainProblemKind.Gap,
+                    $"A restore of the newest point requires --epoch {epoch}, because nodes of another epoch have used "
+                        + "the archive since this cluster was recovered from quorum loss. Stop those nodes."
+                )
+                {
+                    IsSnapshotUseless = true,
+                };
         }
 
         // The verifier reports an archive without a restore point once a write is overdue.
@@ -101,15 +118,15 @@ internal static class RestoreDecision
             {
                 unreadable.Add(error);
             }
-            else if (tail.OfLaterEpochs.Count > 0)
+            else if (tail.OfOtherEpochs.Count > 0)
             {
-                runs[(TailName)ObjectName.Parse(tail.Listed.Name)!] = tail.OfLaterEpochs;
+                runs[(TailName)ObjectName.Parse(tail.Listed.Name)!] = tail.OfOtherEpochs;
             }
         }
 
         IEnumerable<StoredObject> tails = runs.Keys.Select(name => listing.Find($"{name}")!.Value);
         var all = GroupListing.Of(
-            Inventory.Of([.. listing.Permanent, .. listing.OfLaterEpochs, .. tails], runs),
+            Inventory.Of([.. listing.OfEarlierEpochs, .. listing.Permanent, .. listing.OfLaterEpochs, .. tails], runs),
             group
         );
         GroupHistory? own = all.Histories.FirstOrDefault(each => each.Epoch == epoch);
@@ -121,7 +138,12 @@ internal static class RestoreDecision
             own?.Skips ?? []
         );
         return new(
-            [.. all.Histories.Where(each => each != own), history],
+            [
+                .. all
+                    .Histories.Where(each => each != own)
+                    .Append(history)
+                    .OrderByDescending(static each => each.Epoch.Value),
+            ],
             unreadable,
             [.. all.Unfinished.Where(each => each.Epoch != epoch || each.Last.Index <= settled)]
         )
@@ -130,10 +152,14 @@ internal static class RestoreDecision
         };
     }
 
-    private static string? FindOfLaterEpoch(ChainListing listing, CheckedObjects checks) =>
+    private static string? FindOfLaterEpoch(ChainListing listing, CheckedObjects checks, Epoch epoch) =>
         listing
             .OfLaterEpochs.Where(static each => ObjectName.Parse(each.Name) is not null)
-            .Concat(listing.Tails.Where(each => checks.Find(each.Name) is { OfLaterEpochs.Count: > 0 }))
+            .Concat(
+                listing.Tails.Where(each =>
+                    checks.Find(each.Name)?.OfOtherEpochs.Any(run => run.Epoch.Value > epoch.Value) == true
+                )
+            )
             .Select(static each => each.Name)
             .FirstOrDefault();
 }

@@ -58,12 +58,26 @@ public sealed class EpochRestoreTests : IDisposable
     {
         Write(Epoch.First, 1, 10, 20, 50);
         Recover(Second, 1000, lastWrite: 10);
-        Assert.Equal(Second, await PlanAsync(RestorePoint.Newest));
 
         AddHeartbeat(Second, 1000, 30);
 
         Assert.Equal("1 1 - - - -", await EpochsUntilAsync(60));
         Assert.Equal(2, (await RefuseAsync(RestorePoint.Newest)).Epochs.Count);
+    }
+
+    [Fact]
+    public async Task An_undated_recovery_is_the_latest_state_only_if_it_lacks_no_writes()
+    {
+        Write(Epoch.First, 1, 10);
+        AddHeartbeat(Epoch.First, 1, 15);
+        Recover(Second, 1000, lastWrite: 10);
+        Assert.Equal(Second, await PlanAsync(RestorePoint.Newest));
+
+        Write(Epoch.First, 2, 20);
+        await RefuseAsync(RestorePoint.Newest);
+
+        AddHeartbeat(Second, 1000, 30);
+        Assert.Equal(Second, await PlanAsync(RestorePoint.Newest));
     }
 
     [Fact]

@@ -123,6 +123,40 @@ public sealed partial class VerificationTests
             Assert.All(cluster.Members, member => Assert.Equal(times.Min(), member.Restorable?.Since));
         });
 
+    [Theory]
+    [InlineData("heartbeat", 1000)]
+    [InlineData("segment", 1000)]
+    [InlineData("segment", 0)]
+    [InlineData("tail", 0)]
+    public void A_recovered_cluster_reports_that_the_original_one_still_uses_the_archive(string kind, int padding) =>
+        Play(async world =>
+        {
+            await using ArchivedCluster cluster = await StartWithFullChainAsync(world);
+            for (int number = 0; number < padding; number++)
+            {
+                _store.Objects[$"{ObjectName.OfGroup(Sample.Cluster, Sample.Group)}0-{number}"] = [];
+            }
+
+            cluster.Epoch = cluster.Epoch.Next(1);
+            foreach (ArchivedCluster.Member member in cluster.Members)
+            {
+                member.Group.Start = cluster.Last;
+            }
+
+            await world.DelayAsync(Seconds(60));
+            Assert.Empty(cluster.Troubles);
+
+            AddStray(kind, Sample.Epoch, cluster.Now);
+            await world.DelayAsync(Seconds(22));
+
+            Assert.Null(await FindRestoredEpochAsync(cluster.Now));
+            Assert.Equal(3, cluster.Troubles.Count(static each => each.Contains("--epoch", StringComparison.Ordinal)));
+
+            await world.DelayAsync(Seconds(300));
+            Assert.Equal(cluster.Epoch, await FindRestoredEpochAsync(cluster.Now));
+            Assert.Empty(cluster.Troubles);
+        });
+
     private string AddStray(string kind, Epoch epoch, DateTimeOffset now)
     {
         var snapshot = new BaseName(Sample.Cluster, Sample.Group, epoch, EntryId.Of(1, 999), now, 1);
@@ -140,7 +174,14 @@ public sealed partial class VerificationTests
                 .WriteTail(
                     tail,
                     ArchiveKeys.None,
-                    [new LogPart(Sample.Group, epoch, default, [Sample.Command(999, 0)])]
+                    [
+                        new LogPart(
+                            Sample.Group,
+                            epoch,
+                            default,
+                            [Sample.Command(999, (int)(now - Sample.Noon).TotalSeconds)]
+                        ),
+                    ]
                 )
                 .ToArray()
             : [1];
