@@ -73,6 +73,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// </summary>
     internal bool ReplicatesEffects => _replay is { ReplicatesEffects: true };
 
+    /// <summary>The epoch of <see cref="Applied"/>.</summary>
+    internal Epoch Epoch => _history!.Epoch;
+
     /// <summary>Whether the archive ends before the requested time.</summary>
     internal bool IsEnd { get; private set; }
 
@@ -174,15 +177,19 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
         }
     }
 
+    /// <summary>Returns the entries of an epoch according to the last listing.</summary>
+    internal IndexRange? EntriesOf(Epoch epoch) =>
+        _listed!.Histories.FirstOrDefault(each => each.Epoch == epoch)?.Known;
+
     /// <summary>Lists the archive again, and continues toward an entry as far as the archive reaches.</summary>
     /// <inheritdoc cref="GoToAsync" path="/exception"/>
-    internal async Task AdvanceAsync(LogIndex last, CancellationToken cancellation)
+    internal async Task AdvanceAsync(Epoch epoch, LogIndex last, CancellationToken cancellation)
     {
         _listed = await source.ReadAsync(cancellation);
-        if (_listed.Histories is [{ Known: { } known } newest, ..] && known.Last > Applied.Index)
+        if (EntriesOf(epoch) is { } known && known.Last > Applied.Index)
         {
             RestorePoint goal = RestorePoint.After(known.Last < last ? known.Last : last);
-            await GoToAsync(goal with { Epoch = newest.Epoch }, cancellation);
+            await GoToAsync(goal with { Epoch = epoch }, cancellation);
         }
     }
 

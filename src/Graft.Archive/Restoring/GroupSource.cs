@@ -76,7 +76,7 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
             HeartbeatName? newest = (await Store.ListAllAsync(ObjectName.OfGroup(Cluster, Group), cancellation))
                 .Select(static each => ObjectName.Parse(each.Name))
                 .OfType<HeartbeatName>()
-                .LastOrDefault(each => !ClockCheck.IsFuture(each.Time, now));
+                .LastOrDefault(each => (Epoch is null || each.Epoch == Epoch) && !ClockCheck.IsFuture(each.Time, now));
             if (newest is null)
             {
                 return null;

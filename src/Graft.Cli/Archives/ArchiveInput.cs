@@ -27,12 +27,12 @@ internal sealed class ArchiveInput
         HelpName = "id",
     };
 
-    /// <summary>The option that <see cref="SelectEpochAsync"/> reads. Only restores have it.</summary>
+    /// <summary>The option that <see cref="SelectEpochAsync"/> reads.</summary>
     internal Option<string?> EpochOption { get; } =
         new("--epoch")
         {
             Description =
-                "Restore from this epoch of an archive. A cluster starts in epoch 1, and each recovery from "
+                "Read this epoch of an archive. A cluster starts in epoch 1, and each recovery from "
                 + "quorum loss starts the next one",
             HelpName = "epoch",
         };
@@ -50,6 +50,7 @@ internal sealed class ArchiveInput
         if (isOfOne)
         {
             verb.Options.Add(_id);
+            verb.Options.Add(EpochOption);
         }
     }
 

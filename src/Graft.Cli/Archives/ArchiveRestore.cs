@@ -55,7 +55,6 @@ internal sealed class ArchiveRestore
         verb.Options.Add(_files);
         verb.Options.Add(_before);
         verb.Options.Add(_at);
-        verb.Options.Add(_input.EpochOption);
         verb.Options.Add(_to);
         verb.Options.Add(_allowsOlder);
         _input.AddTo(verb);

@@ -150,7 +150,7 @@ internal static class RestorePointText
             ],
             Hints =
             [
-                .. missing.Epochs.Select(static each => $"graft restore ... --epoch {each.Epoch}"),
+                .. missing.Epochs.Select(static each => $"add --epoch {each.Epoch}"),
                 $"graft archive {ShellWord.Of(archive.Url)} -o wide",
             ],
         };

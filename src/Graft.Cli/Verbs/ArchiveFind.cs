@@ -48,7 +48,11 @@ internal static class ArchiveFind
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             WriteSearchResult result = await ArchiveFailure.CatchAsync(archive, async () =>
                 await new WriteSearch(searched, first).RunAsync(
-                    await input.FindSqlAsync(run, archive, cancellation),
+                    await input.SelectEpochAsync(
+                        run,
+                        await input.FindSqlAsync(run, archive, cancellation),
+                        cancellation
+                    ),
                     run.Terminal.Time,
                     cancellation
                 )
@@ -80,6 +84,7 @@ internal static class ArchiveFind
 
             string quotedUrl = ShellWord.Of(archive.Url);
             string entry = found is [var only] ? $"{only.Index}" : "ENTRY";
+            entry += run.Typed.GetValue(input.EpochOption) is { } epoch ? $" --epoch {epoch}" : "";
             run.Inform($"to see the affected rows: {run.Terminal.Name} archive undo {quotedUrl} {entry} --dry-run");
             run.Inform(
                 $"to restore the earlier state: {run.Terminal.Name} restore {quotedUrl} --before {entry} --to FILE"

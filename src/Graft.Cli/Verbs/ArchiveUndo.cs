@@ -70,10 +70,28 @@ internal static partial class ArchiveUndo
             var history = new WriteHistory(entryIndex);
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"), history);
-            FoundWrite write = await ArchiveFailure.CatchAsync(archive, () =>
-                ReplayAsync(run, replay, entryIndex, scratch, cancellation)
+            FoundWrite write = await ArchiveFailure.CatchAsync(archive, async () =>
+            {
+                Epoch? epoch = (await input.SelectEpochAsync(run, source, cancellation)).Epoch;
+                return await ReplayAsync(run, replay, epoch, entryIndex, scratch, cancellation);
+            });
+            bool isSameCluster = source.Cluster == connection.Client.Cluster;
+            HistoryReplay later = await connection.CallAsync(
+                CallKind.Read,
+                async (client, cancel) =>
+                {
+                    Epoch current = (await client.DescribeAsync(default, cancel)).Membership.Epoch;
+                    var rest = new HistoryReplay(replay, history, current, run.Terminal.Time);
+                    byte[] probe = SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]));
+                    string? exclusion = isSameCluster
+                        ? await rest.FindExclusionAsync(async level =>
+                            await client.QueryAsync(probe, level, default, cancel)
+                        )
+                        : null;
+                    return exclusion is null ? rest : throw new FailureException(new(FailureCode.Refused, exclusion));
+                },
+                cancellation
             );
-            var later = new HistoryReplay(replay, history, run.Terminal.Time);
             using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellation));
             var log = new ClusterLog(http, run.Timeout);
             bool isArchiving = await log.MayBeArchivingAsync(cancellation);
@@ -82,7 +100,6 @@ internal static partial class ArchiveUndo
             await CatchUpAsync(waits: false);
 
             await using var bookkeeping = new UndoBookkeeping(run, http, entryIndex);
-            bool isSameCluster = source.Cluster == connection.Client.Cluster;
             string sql = scratch.PathOf("rows.sql");
             var request = new UndoRequest(
                 write.Index,
@@ -379,14 +396,15 @@ internal static partial class ArchiveUndo
     private static async Task<FoundWrite> ReplayAsync(
         Invocation run,
         GroupReplay replay,
+        Epoch? epoch,
         LogIndex entryIndex,
         ScratchDirectory scratch,
         CancellationToken cancellation
     )
     {
-        await replay.GoToAsync(RestorePoint.Before(entryIndex), cancellation);
+        await replay.GoToAsync(RestorePoint.Before(entryIndex) with { Epoch = epoch }, cancellation);
         await RestoredDatabase.CopyAsync(replay, scratch.PathOf("before.db"), cancellation);
-        await replay.GoToAsync(RestorePoint.After(entryIndex), cancellation);
+        await replay.GoToAsync(RestorePoint.After(entryIndex) with { Epoch = epoch }, cancellation);
         if (replay.IsLastIneffective)
         {
             throw new FailureException(

@@ -45,6 +45,7 @@ internal static class ArchiveVerify
             Trial trial = await ArchiveFailure.CatchAsync(archive, async () =>
             {
                 GroupSource source = await input.FindAsync(run, archive, cancellation);
+                source = await input.SelectEpochAsync(run, source, cancellation);
                 source = source with { UploadClock = run.Terminal.Time };
                 heartbeat = ageMax is null ? null : await source.FindHeartbeatAsync(now, cancellation);
                 using var progress = new ReplayProgress(run);

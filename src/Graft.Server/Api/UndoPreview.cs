@@ -122,6 +122,16 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
             History = history,
         };
         MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
+        var later = new HistoryReplay(replay, history, cluster.Group.Members.Epoch, TimeProvider.System);
+        var probe = new SqlQuery([new SqlStatement("SELECT 1")]);
+        string? exclusion = await later.FindExclusionAsync(async consistency =>
+            await database.QueryAsync(probe, static () => 4096, consistency, ReadTimeout, cancellation)
+        );
+        if (exclusion is not null)
+        {
+            throw new RequestRefusedException(StatusCodes.Status422UnprocessableEntity, exclusion);
+        }
+
         history.Follow(
             scratch.PathOf("before.db"),
             scratch.PathOf("after.db"),
@@ -146,11 +156,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
             await database.BackupAsync(current, vacuum: false, cancellation);
         }
 
-        await new HistoryReplay(replay, history, TimeProvider.System).CatchUpAsync(
-            await FindLastWriteAsync(cancellation),
-            waits: true,
-            cancellation
-        );
+        await later.CatchUpAsync(await FindLastWriteAsync(cancellation), waits: true, cancellation);
 
         // Planning blocks for a long time, so keep it off the thread pool.
         UndoPlan plan = await Task.Factory.StartNew(

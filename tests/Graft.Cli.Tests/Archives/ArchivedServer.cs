@@ -14,15 +14,16 @@ internal sealed class ArchivedServer : IAsyncDisposable
 {
     private readonly string _directory;
     private readonly FolderStore _store;
+    private readonly ServerOptions _options;
     private EntryMark _before;
 
-    private ArchivedServer(string directory, GraftServer server)
+    private ArchivedServer(string directory, ServerOptions options, GraftServer server)
     {
-        (_directory, Server) = (directory, server);
+        (_directory, _options, Server) = (directory, options, server);
         _store = new FolderStore(Directory.CreateDirectory(Archive).FullName, TimeProvider.System);
     }
 
-    internal GraftServer Server { get; }
+    internal GraftServer Server { get; private set; }
 
     /// <summary>The archive folder.</summary>
     internal string Archive => PathOf("archive");
@@ -67,7 +68,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
                 node.CompareInterval = compareInterval ?? TimeSpan.Zero;
             },
         };
-        return new ArchivedServer(directory, await GraftServer.StartAsync(options, Token));
+        return new ArchivedServer(directory, options, await GraftServer.StartAsync(options, Token));
     }
 
     public async ValueTask DisposeAsync()
@@ -78,6 +79,14 @@ internal sealed class ArchivedServer : IAsyncDisposable
     }
 
     internal string PathOf(string name) => Path.Combine(_directory, name);
+
+    /// <summary>Stops the node, passes its data directory to an action, and starts the node again.</summary>
+    internal async Task RestartAsync(Action<string> whileStopped)
+    {
+        await Server.DisposeAsync();
+        whileStopped(PathOf("node"));
+        Server = await GraftServer.StartAsync(_options, Token);
+    }
 
     /// <summary>Executes a write and returns its log index.</summary>
     internal async Task<ulong> WriteAsync(string sql)

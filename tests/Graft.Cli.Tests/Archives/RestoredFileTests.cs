@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Pages;
+using Graft.Storage;
 
 namespace Graft.Cli.Tests;
 
@@ -45,6 +46,55 @@ public sealed class RestoredFileTests
         Assert.Contains("1 row,", survivor.Out, StringComparison.Ordinal);
         Assert.All(lost, static each => Assert.Contains("3 rows", each.Out, StringComparison.Ordinal));
         Assert.Contains("may have discarded", found.Talk, StringComparison.Ordinal);
+
+        await RunAsync(6, "archive", "verify", server.Archive);
+        TestTerminal verified = await RunAsync(0, "archive", "verify", server.Archive, "--epoch", "1");
+        Assert.Contains("3 rows", verified.Out, StringComparison.Ordinal);
+        Assert.Empty((await RunAsync(0, "archive", "find", server.Archive, "INSERT", "--epoch", "2")).Out);
+        await RunAsync(
+            0,
+            "archive",
+            "undo",
+            server.Archive,
+            $"{shared.Next.Value}",
+            "--epoch=1",
+            "--dry-run",
+            "-c",
+            server.Peer
+        );
+    }
+
+    [Fact]
+    public async Task Only_a_write_that_survived_a_recovery_can_be_undone()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        string survivor = server.PathOf("survivor");
+        await server.WriteAsync("CREATE TABLE t AS SELECT 1 AS a UNION SELECT 2");
+        ulong kept = await server.WriteAsync("DELETE FROM t WHERE a = 1");
+        await server.RestartAsync(data =>
+        {
+            foreach (string file in Directory.GetFiles(data, "*", SearchOption.AllDirectories))
+            {
+                string copy = Path.Join(survivor, Path.GetRelativePath(data, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+                File.Copy(file, copy);
+            }
+        });
+        ulong lost = await server.WriteAsync("DELETE FROM t");
+        await server.SealAsync();
+        await server.RestartAsync(data =>
+        {
+            Directory.Delete(data, recursive: true);
+            Directory.Move(survivor, data);
+            ClusterRecovery.Recover(new FileDisk(data), []);
+        });
+        string[] undo = ["archive", "undo", "--dry-run", "-c", server.Peer, server.Archive];
+
+        TestTerminal refused = await RunAsync(6, [.. undo, $"{lost}"]);
+        TestTerminal planned = await RunAsync(0, [.. undo, $"{kept}"]);
+
+        Assert.Contains("discarded entry", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("1 deleted row will be restored", planned.Out, StringComparison.Ordinal);
     }
 
     [Fact]
