@@ -11,6 +11,8 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
 
     public bool IsOpen => open.IsOpen;
 
+    public SqlAnswer? CommitAnswer { get; private set; }
+
     public SqlFailure? WhyBroken => open.WhyBroken;
 
     public async ValueTask<SqlAnswer> ExecuteAsync(
@@ -31,6 +33,12 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
             return null;
         }
 
+        if (SqlAnswerCodec.IsDone(command))
+        {
+            CommitAnswer = SqlAnswerCodec.Decode(command);
+            return null;
+        }
+
         SqlFailure? failure = null;
         bool isCommitted = false;
         try
@@ -43,6 +51,7 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
             );
             failure = result.FirstFailure;
             isCommitted = failure is null;
+            CommitAnswer = isCommitted ? result : null;
             return isCommitted ? index : throw TransactionRefusedException.Of(failure!);
         }
         finally

@@ -145,4 +145,8 @@ public sealed partial class SqliteStateMachine
     // A node that ran out of disk space during the engine switch would halt, and all nodes switch at the same time.
     private bool HasSpaceForUpgrade =>
         EngineConfig.NeedsNoCopy || _services.Space is not { } space || space.HasSpaceFor(DatabaseBytes);
+
+    /// <summary>Whether requests may carry a <see cref="ConnectionState"/>.</summary>
+    internal bool CarriesConnections =>
+        Replication == ReplicationMode.Effects && EngineConfig.Current.Rules.CarriesConnections;
 }

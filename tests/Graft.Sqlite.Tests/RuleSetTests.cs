@@ -187,7 +187,7 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         var later = new Fingerprint(
             "0123456789abcdef0123456789abcdef",
-            $"SQLite {database.Machine.LibraryVersion}, {SqlRules.Label(SqlRules.Newest.Number + 1)}, foreign keys "
+            $"SQLite {database.Machine.LibraryVersion}, {RuleSetLabel.Of(SqlRules.Newest.Number + 1)}, foreign keys "
                 + "enforced, fingerprint 01234567"
         );
 
@@ -196,7 +196,7 @@ public sealed class RuleSetTests
         );
 
         Assert.Contains(
-            $"{SqlRules.Label(SqlRules.Newest.Number + 1)}, but this release supports only versions up to "
+            $"{RuleSetLabel.Of(SqlRules.Newest.Number + 1)}, but this release supports only versions up to "
                 + $"{SqlRules.Newest.Number}",
             halted.Message,
             StringComparison.Ordinal

@@ -168,6 +168,25 @@ public sealed class SessionTableTests
     }
 
     [Fact]
+    public void Large_answers_from_the_log_displace_only_each_other()
+    {
+        SessionTable table = Opened(out ulong session);
+        byte[] large = new byte[2 << 20];
+
+        for (ulong number = 1; number <= 40; number++)
+        {
+            table.Check(new LogIndex(1 + number), Numbered(session, number), out _);
+            table.Record(session, number, number == 1 ? new byte[1] : large, isTooLarge: false);
+        }
+
+        table.Prune();
+
+        Assert.Equal(SessionVerdict.Answered, table.Peek(Numbered(session, 1)));
+        Assert.Equal(SessionVerdict.TooLarge, table.Peek(Numbered(session, 24)));
+        Assert.Equal(SessionVerdict.Answered, table.Peek(Numbered(session, 25)));
+    }
+
+    [Fact]
     public void An_answer_that_is_too_large_to_keep_is_given_once_and_its_command_never_applied_again()
     {
         SessionTable table = Opened(out ulong session);

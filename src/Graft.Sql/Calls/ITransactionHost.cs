@@ -17,6 +17,9 @@ internal interface ITransactionHost
     /// <summary>The reason the transaction was aborted; null if it is open or the caller ended it.</summary>
     SqlFailure? WhyBroken { get; }
 
+    /// <inheritdoc cref="SqlTransaction.CommitAnswer"/>
+    SqlAnswer? CommitAnswer { get; }
+
     /// <inheritdoc cref="SqlTransaction.ExecuteAsync(SqlRequest, int, CancellationToken)"/>
     ValueTask<SqlAnswer> ExecuteAsync(SqlRequest request, int answerBytesMax, CancellationToken cancellation);
 

@@ -29,6 +29,8 @@ internal sealed class RemoteTransaction : ITransactionHost
 
     public bool IsOpen { get; private set; } = true;
 
+    public SqlAnswer? CommitAnswer { get; private set; }
+
     public SqlFailure? WhyBroken { get; private set; }
 
     private bool HasBegun => Id != 0;
@@ -156,8 +158,16 @@ internal sealed class RemoteTransaction : ITransactionHost
             return null;
         }
 
+        if (SqlAnswerCodec.IsDone(command.Span))
+        {
+            CommitAnswer = SqlAnswerCodec.Decode(command);
+            return null;
+        }
+
         WriteResult written = await WriteAsync(command, cancellation);
-        SqlFailure? failure = SqlAnswerCodec.Decode(written.Answer).FirstFailure;
+        SqlAnswer answer = SqlAnswerCodec.Decode(written.Answer);
+        SqlFailure? failure = answer.FirstFailure;
+        CommitAnswer = failure is null ? answer : null;
 
         // Let the node release the transaction and update statistics. If this call fails, the node releases the
         // transaction after a timeout.

@@ -35,6 +35,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// </summary>
     public bool IsOpen => _host.IsOpen;
 
+    /// <summary>The input of <see cref="ConnectionState.AfterTransaction"/>; null without a commit.</summary>
+    internal SqlAnswer? CommitAnswer => _host.CommitAnswer;
+
     /// <summary>Begins a transaction remotely, through a <c>GraftClient</c>.</summary>
     /// <param name="query">
     /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. The delegate may send the same query more than

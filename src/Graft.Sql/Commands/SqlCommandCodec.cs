@@ -28,7 +28,9 @@ internal static class SqlCommandCodec
         int size =
             (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
             + (isVacuum ? 2 : 3 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(request.AnswerBytesMax));
-        size = isVacuum ? size : checked(size + SqlItems.SizeOf(request.Statements, request.ExpectsRowCounts));
+        size = isVacuum
+            ? size
+            : checked(size + SqlItems.SizeOf(request.Statements, request.ExpectsRowCounts, request.Connection));
 
         // The array is sized exactly, so the command isn't copied again before it reaches the log.
         using var writer = new SqlByteWriter(size);
@@ -48,7 +50,7 @@ internal static class SqlCommandCodec
         writer.Write(FlagsOf(request));
         writer.WriteNumber(units);
         writer.WriteNumber(request.AnswerBytesMax);
-        SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts);
+        SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts, request.Connection);
         return writer.TakeArray();
     }
 
@@ -61,7 +63,7 @@ internal static class SqlCommandCodec
         writer.Write(FlagsOf(request));
         writer.WriteNumber(1);
         writer.WriteNumber(request.AnswerBytesMax);
-        SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts);
+        SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts, request.Connection);
         return writer.Written.ToArray();
     }
 
@@ -296,12 +298,14 @@ internal static class SqlCommandCodec
         {
             case SqlCommandKind.Statements:
                 SqlCommandHead head = ReadHead(body, out SqlItemReader items);
+                ConnectionState? connection = ConnectionParameter.Read(items);
                 return new SqlRequest(SqlItems.Read(ref items))
                 {
                     AllOrNothing = head.AllOrNothing,
                     BindStrictly = head.BindStrictly,
                     StepBudget = head.StepBudget,
                     AnswerBytesMax = head.AnswerBytesMax,
+                    Connection = connection,
                 };
             case SqlCommandKind.Vacuum:
                 return new SqlRequest([new SqlStatement("VACUUM")]);

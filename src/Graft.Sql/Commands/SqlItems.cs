@@ -8,7 +8,11 @@ internal static class SqlItems
     private static readonly SqlStatement Blank = new(" ");
 
     /// <summary>Returns the number of bytes that <see cref="Write"/> produces.</summary>
-    internal static int SizeOf(IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
+    internal static int SizeOf(
+        IReadOnlyList<SqlStatement> statements,
+        bool hasRowCounts = false,
+        ConnectionState? connection = null
+    )
     {
         int size = SqlByteWriter.SizeOf(statements.Count);
         SqlStatement? previous = null;
@@ -17,7 +21,9 @@ internal static class SqlItems
             size = checked(size + SqlByteWriter.SizeOfBlob(NewText(statement, ref previous)?.TextBytes ?? 0));
             size +=
                 (hasRowCounts ? SqlByteWriter.SizeOf(NumberOf(statement.ExpectedRowCount)) : 0)
-                + SqlByteWriter.SizeOf(statement.Parameters.Count);
+                + SqlByteWriter.SizeOf(statement.Parameters.Count + (connection is null ? 0 : 1))
+                + (connection is null ? 0 : ConnectionParameter.SizeOf(connection));
+            connection = null;
             foreach (SqlParameter parameter in statement.Parameters)
             {
                 size = checked(
@@ -30,7 +36,12 @@ internal static class SqlItems
     }
 
     /// <summary>Writes the statements. An empty SQL text means the same text as the previous item.</summary>
-    internal static void Write(SqlByteWriter writer, IReadOnlyList<SqlStatement> statements, bool hasRowCounts = false)
+    internal static void Write(
+        SqlByteWriter writer,
+        IReadOnlyList<SqlStatement> statements,
+        bool hasRowCounts = false,
+        ConnectionState? connection = null
+    )
     {
         writer.WriteNumber(statements.Count);
         SqlStatement? previous = null;
@@ -50,7 +61,13 @@ internal static class SqlItems
                 WriteRowCount(writer, statement.ExpectedRowCount);
             }
 
-            writer.WriteNumber(statement.Parameters.Count);
+            writer.WriteNumber(statement.Parameters.Count + (connection is null ? 0 : 1));
+            if (connection is not null)
+            {
+                ConnectionParameter.Write(writer, connection);
+                connection = null;
+            }
+
             foreach (SqlParameter parameter in statement.Parameters)
             {
                 writer.WriteText(parameter.Name ?? "");
@@ -70,7 +87,10 @@ internal static class SqlItems
             var parameters = new List<SqlParameter>();
             while (items.ReadParameter(out ReadOnlyMemory<byte> name, out SqlValue value))
             {
-                parameters.Add(new SqlParameter(name.IsEmpty ? null : Encoding.UTF8.GetString(name.Span), value));
+                if (!name.Span.SequenceEqual(ConnectionParameter.Name))
+                {
+                    parameters.Add(new SqlParameter(name.IsEmpty ? null : Encoding.UTF8.GetString(name.Span), value));
+                }
             }
 
             statements.Add(

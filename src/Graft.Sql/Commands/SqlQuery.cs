@@ -46,4 +46,7 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
 
     /// <summary>The database of a <c>graft run</c> application to read, or null for the default.</summary>
     internal string? Database { get; init; }
+
+    /// <summary>The state of the client's connection, or null.</summary>
+    internal ConnectionState? Connection { get; init; }
 }

@@ -38,7 +38,9 @@ internal static class SqlQueryCodec
                     ? 0
                     : 2 + SqlByteWriter.SizeOfText(from) + SqlByteWriter.SizeOfText(place)
             );
-        using var writer = new SqlByteWriter(checked(size + SqlItems.SizeOf(query.Statements)));
+        using var writer = new SqlByteWriter(
+            checked(size + SqlItems.SizeOf(query.Statements, connection: query.Connection))
+        );
         if (query.Asker is var (name, address))
         {
             WriteFrom(writer, name, address);
@@ -62,7 +64,7 @@ internal static class SqlQueryCodec
         writer.WriteNumber(milliseconds);
         writer.WriteNumber(query.RowsMax);
         writer.WriteNumber(query.AnswerBytesMax);
-        SqlItems.Write(writer, query.Statements);
+        SqlItems.Write(writer, query.Statements, connection: query.Connection);
         return writer.TakeArray();
     }
 
@@ -72,8 +74,8 @@ internal static class SqlQueryCodec
     internal static ReaderQuery ForReader(SqlQuery query)
     {
         Check(query);
-        using var items = new SqlByteWriter(SqlItems.SizeOf(query.Statements));
-        SqlItems.Write(items, query.Statements);
+        using var items = new SqlByteWriter(SqlItems.SizeOf(query.Statements, connection: query.Connection));
+        SqlItems.Write(items, query.Statements, connection: query.Connection);
         return new ReaderQuery(
             query.Asker is var (name, address) ? new QueryPrincipal(name, address) : QueryPrincipal.Own,
             query.User,
@@ -184,6 +186,7 @@ internal static class SqlQueryCodec
         query = ReadAs(ReadFrom(query, out _), out string? user);
         SqlQueryHead head = ReadHead(query, out SqlByteReader reader);
         var items = new SqlItemReader(reader);
+        ConnectionState? connection = ConnectionParameter.Read(items);
         return new SqlQuery(SqlItems.Read(ref items))
         {
             TimeMax = head.TimeMax,
@@ -191,6 +194,7 @@ internal static class SqlQueryCodec
             AnswerBytesMax = head.AnswerBytesMax,
             BindStrictly = head.BindStrictly,
             User = user,
+            Connection = connection,
         };
     }
 

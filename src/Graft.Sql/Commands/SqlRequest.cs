@@ -30,6 +30,12 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     internal CommandSender? Sender { get; init; }
 
     /// <summary>
+    /// The state of the client's connection, or null. In a transaction, the first call carries the whole state, and
+    /// later calls can change only its pragmas and its future.
+    /// </summary>
+    internal ConnectionState? Connection { get; init; }
+
+    /// <summary>
     /// Whether the first error rolls back all statements and ends the request. Otherwise each statement is independent,
     /// as in SQLite's autocommit mode. Always true if any statement has a <see cref="SqlStatement.ExpectedRowCount"/>.
     /// </summary>

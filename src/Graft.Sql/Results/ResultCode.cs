@@ -41,5 +41,8 @@ internal static class ResultCode
     internal const int InputOutputSharedSize = InputOutput | (19 << 8);
     internal const int InputOutputFlush = InputOutput | (4 << 8);
 
+    /// <summary>Graft's own code for a commit that was refused because of the size of its temporary objects.</summary>
+    internal const int TemporaryTooLarge = TooBig | (64 << 8);
+
     internal static int Primary(int code) => code & 0xFF;
 }

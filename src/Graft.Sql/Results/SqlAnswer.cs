@@ -17,4 +17,10 @@ public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, Sql
 {
     /// <summary>The first error, of either the whole request or a statement. Null if everything succeeded.</summary>
     public SqlFailure? FirstFailure => Refusal ?? Results.OfType<SqlFailure>().FirstOrDefault();
+
+    /// <summary>
+    /// The input of <see cref="ConnectionState.After"/>. Null if the request carried no state, if it was refused, or if
+    /// the cluster doesn't support connection state.
+    /// </summary>
+    internal ConnectionState? Connection { get; init; }
 }

@@ -11,6 +11,9 @@ internal static class SqlAnswerCodec
     internal const byte Refused = 1;
     internal const byte OfAccount = 2;
 
+    /// <summary>Precedes the <see cref="ConnectionState"/> after the last result.</summary>
+    internal const byte ConnectionTag = 0xC5;
+
     private const int BriefBytesMax = 400;
 
     private static readonly byte[] Empty = [SqlFormat.Version, Done, 0, 0];
@@ -46,6 +49,9 @@ internal static class SqlAnswerCodec
     /// <summary>Whether the whole request was rejected.</summary>
     internal static bool IsRefused(ReadOnlySpan<byte> response) => response is [SqlFormat.Version, Refused, ..];
 
+    /// <summary>Whether the bytes are the result of an accepted request. No command begins like that.</summary>
+    internal static bool IsDone(ReadOnlySpan<byte> bytes) => bytes is [SqlFormat.Version, Done, ..];
+
     /// <summary>Decodes a result. Its values are slices of the input.</summary>
     /// <exception cref="SqlFormatException">The data is malformed or of an unknown version.</exception>
     internal static SqlAnswer Decode(ReadOnlyMemory<byte> response)
@@ -66,6 +72,11 @@ internal static class SqlAnswerCodec
         for (int i = 0; i < results.Length; i++)
         {
             results[i] = ReadResult(ref reader);
+        }
+
+        if (reader.Rest.Span is [ConnectionTag, ..])
+        {
+            return new SqlAnswer(results, steps, refusal) { Connection = ConnectionState.Decode(reader.Rest[1..]) };
         }
 
         reader.ExpectEnd();

@@ -217,6 +217,19 @@ internal sealed class SqlAnswerWriter : IDisposable
     }
 
     /// <summary>
+    /// Appends a connection's state, if any, which doesn't count toward the size limit. Call last, after
+    /// <see cref="Digest"/>.
+    /// </summary>
+    internal void WriteConnection(ConnectionState? state)
+    {
+        if (state is not null)
+        {
+            _writer.Write(SqlAnswerCodec.ConnectionTag);
+            state.Write(_writer);
+        }
+    }
+
+    /// <summary>
     /// Returns the first half of the SHA-256 of all results, including earlier chunks. The step count is excluded,
     /// because it also depends on rows that the statement doesn't return.
     /// </summary>

@@ -23,6 +23,7 @@ internal sealed class OpenedTables
     // Zero-based index of the rootpage column in the schema table.
     private const int RootPageColumn = 3;
     private const int SchemaPage = 1;
+    private const int TemporaryDatabase = 1;
 
     private readonly SortedSet<string> _read = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _written = new(StringComparer.Ordinal);
@@ -37,6 +38,9 @@ internal sealed class OpenedTables
 
     /// <summary>Whether one of Graft's internal tables is opened, for reading or writing.</summary>
     internal bool HasOwn { get; private set; }
+
+    /// <summary>One of the <see cref="DiscardedTables"/> that the statement uses, or null.</summary>
+    internal string? Discarded { get; private set; }
 
     /// <summary>
     /// Whether the statement reads root page numbers, which differ between nodes, from the schema table. When SQLite
@@ -77,12 +81,18 @@ internal sealed class OpenedTables
             var read = new HashSet<long>();
             var written = new HashSet<long>();
             var ofSchema = new HashSet<long>();
+            var temporary = new SortedSet<long>();
             var found = new OpenedTables();
             for (code = explained!.Step(); code == ResultCode.Row; code = explained.Step())
             {
                 ReadOnlySpan<byte> operation = explained.Bytes(Operation);
                 long cursor = explained.Integer(FirstOperand);
                 bool isRead = operation.SequenceEqual("OpenRead"u8) || operation.SequenceEqual("ReopenIdx"u8);
+                if (names.Discarded.Count > 0 && TemporaryPageOf(explained, operation, isRead) is { } root)
+                {
+                    temporary.Add(root);
+                }
+
                 if (isRead || operation.StartsWith("Open"u8))
                 {
                     bool isStored =
@@ -111,8 +121,27 @@ internal sealed class OpenedTables
             found._read.UnionWith(read.Select(names.TableAt));
             found._written.UnionWith(written.Select(names.TableAt));
             found.HasOwn = read.Concat(written).Any(page => OwnNames.IsOurs(names.TableAt(page)));
+            found.Discarded = temporary
+                .Select(page => DiscardedTables.TableAt(connection, page))
+                .FirstOrDefault(table => table is not null && names.Discarded.Contains(table, StringComparer.Ordinal));
             opened = found;
             return ResultCode.Ok;
         }
+    }
+
+    // A DELETE without WHERE may clear its table without opening it.
+    private static long? TemporaryPageOf(SqliteStatement explained, ReadOnlySpan<byte> operation, bool isRead)
+    {
+        if (operation.SequenceEqual("Clear"u8))
+        {
+            return explained.Integer(SecondOperand) == TemporaryDatabase ? explained.Integer(FirstOperand) : null;
+        }
+
+        return
+            (isRead || operation.SequenceEqual("OpenWrite"u8))
+            && explained.Integer(Database) == TemporaryDatabase
+            && (explained.Integer(Flags) & IsRegister) == 0
+            ? explained.Integer(SecondOperand)
+            : null;
     }
 }

@@ -50,6 +50,7 @@ internal sealed class SchemaNames
             (schemaObject.Type[0] == (byte)'v' || schemaObject.Type[1] == (byte)'r')
             && OwnNames.IsSchemaIn(schemaObject.Sql)
         );
+        Discarded = DiscardedTables.In(objects);
         ViewsOfSchema = VisibleView.FindAll(objects);
         ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, Objects, costs) : [];
     }
@@ -62,6 +63,9 @@ internal sealed class SchemaNames
 
     /// <summary>The objects of the main schema, followed by the connection's temporary ones.</summary>
     internal IReadOnlyList<SchemaObject> ObjectsWithTemporary { get; }
+
+    /// <summary>The names of the <see cref="DiscardedTables"/>.</summary>
+    internal IReadOnlyList<string> Discarded { get; }
 
     /// <summary>Whether the SQL of a user's schema object contains the name of an internal table.</summary>
     internal bool MentionsInternalTables { get; }

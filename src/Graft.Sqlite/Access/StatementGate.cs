@@ -60,7 +60,12 @@ internal sealed class StatementGate(SqliteConnection connection, SqlErrors error
 
         bool mayCopySchema = isWrite && (names.MentionsSchema || OwnNames.IsSchemaIn(sql)) && ChangesRows(sql);
         byte[]? rewritten = hidesOwnTables ? VisibleSchema.Rewrite(sql, names, mayReadAll: rights is null) : null;
-        bool isSuspect = rights is not null || names.MentionsInternalTables || mayCopySchema || OwnNames.AreIn(sql);
+        bool isSuspect =
+            rights is not null
+            || names.MentionsInternalTables
+            || mayCopySchema
+            || names.Discarded.Count > 0
+            || OwnNames.AreIn(sql);
         if (!isSuspect && rewritten is null)
         {
             return code;
@@ -106,8 +111,10 @@ internal sealed class StatementGate(SqliteConnection connection, SqlErrors error
             return code;
         }
 
-        Refusal = opened!.HasOwn
-            ? errors.ReservedName
+        Refusal =
+            opened!.HasOwn ? errors.ReservedName
+            : opened.Discarded is { } discarded && !RebuildStatements.IsDropTable(sql)
+                ? ConnectionErrors.Discarded(discarded)
             : rights?.AuthorizeOpened(opened, sql)
                 ?? (mayCopySchema && opened.ReadsRootPages ? errors.SchemaCopy : null);
         return Refusal is null ? ResultCode.Ok : ResultCode.Authorization;

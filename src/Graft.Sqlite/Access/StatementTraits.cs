@@ -113,6 +113,9 @@ internal enum StatementTraits : long
     /// <summary>The statement drops a table or an index.</summary>
     DropsTree = 1L << 43,
 
+    /// <summary>May delete or overwrite values in the main schema's tables, directly or through a trigger.</summary>
+    OverwritesMain = 1L << 50,
+
     /// <summary>Any setting that applies to the rest of the request.</summary>
     Switch =
         SuspendsForeignKeys

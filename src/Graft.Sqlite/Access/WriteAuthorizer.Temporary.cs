@@ -43,6 +43,11 @@ internal sealed partial class WriteAuthorizer
         Traits |= isTemporary ? StatementTraits.WritesTemporary : StatementTraits.WritesMain;
         if (!isTemporary)
         {
+            // SQLite also reports DROP TABLE as a delete (sqlite3DropTable in build.c).
+            bool overwrites =
+                action is AuthorizerAction.Update or AuthorizerAction.Delete
+                && !OwnNames.BeginsWith(first, "sqlite_"u8);
+            Traits |= overwrites ? StatementTraits.OverwritesMain : 0;
             return null;
         }
 

@@ -63,6 +63,7 @@ internal sealed partial class EntryExecutor
         string? schema = alteration.Schema is null ? null : NameText.Fold(alteration.Schema);
         return !session.ReplicatesEffects ? (ResultCode.Authorization, SqlErrors.AlterColumnNeedsEffects)
             : alteration.Error is { } error ? (ResultCode.Error, error)
+            : IsQueryOnly ? (ResultCode.ReadOnly, ConnectionErrors.QueryOnly)
             : _authorizer.Rights is { } rights ? (ResultCode.Authorization, rights.SchemaChangeError())
             : OwnNames.IsOurs(alteration.Table) ? (ResultCode.Authorization, session.Errors.ReservedName)
             : session.Temporary.Has(NameText.Fold(alteration.Table))

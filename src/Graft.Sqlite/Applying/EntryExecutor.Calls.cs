@@ -15,7 +15,11 @@ internal sealed partial class EntryExecutor
     private readonly OpenCalls _calls = new();
 
     /// <summary>Whether the executor runs on a fork: a private copy of the database that is never committed.</summary>
-    internal bool IsForked { get; init; }
+    internal bool IsForked
+    {
+        get => _calls.IsForked;
+        init => _calls.IsForked = value;
+    }
 
     /// <inheritdoc cref="OpenCalls.Pieces"/>
     internal ResultChunks? Pieces
@@ -77,7 +81,15 @@ internal sealed partial class EntryExecutor
         session.Hooks.Ids?.BeginTransaction();
         _foreignKeys.MayBeBroken &= isAgain;
         _modes.SavesFrom = isAgain ? _modes.SavesFrom : int.MaxValue;
-        if (!head.ForeignKeysOff || !session.EnforcesForeignKeys)
+        if (head.ForeignKeysOff)
+        {
+            BeginWithoutForeignKeys();
+        }
+    }
+
+    private void BeginWithoutForeignKeys()
+    {
+        if (!session.EnforcesForeignKeys)
         {
             return;
         }
@@ -119,6 +131,7 @@ internal sealed partial class EntryExecutor
         _answer.Begin(_head.AnswerBytesMax);
         (_calls.EarlierTraits, _traits) = (_calls.EarlierTraits | _traits, StatementTraits.None);
         (_level, _item, _failed) = (Math.Min(call.Level, session.Rules.ValueLevelMax), 0, false);
+        AdoptConnection(items);
 
         // Needed even for a call without statements: state left by an earlier entry is not the same on every node.
         session.Hooks.Ids?.BeginCall(call.Ids, isAgain: call.Digest is not null, _calls.Ids);
@@ -168,6 +181,7 @@ internal sealed partial class EntryExecutor
             Refuse(ResultCode.TooBig, session.Errors.ResultTooLarge(_head.AnswerBytesMax));
         }
 
+        _answer.WriteConnection(Refusal is null ? ReportConnection(isCommitted: false) : null);
         return Refusal is null
             ? _answer.Release(_calls.StepsOfLast)
             : _answer.Refuse(_calls.StepsOfLast, RefusalCode, Encoding.UTF8.GetBytes(Refusal));
@@ -208,8 +222,15 @@ internal sealed partial class EntryExecutor
         session.Hooks.Ids?.KeepTransaction();
         Keep();
         EndCalls();
+        return CommitResult();
+    }
+
+    /// <summary>Returns the result of a commit whose check has passed.</summary>
+    internal byte[] CommitResult()
+    {
         _answer.Begin(SqlFormat.AnswerBytesMin);
         _answer.WriteChange(0, 0, 0);
+        _answer.WriteConnection(ReportConnection(isCommitted: true));
         return _answer.End(ReportedSteps);
     }
 
@@ -337,6 +358,10 @@ internal sealed partial class EntryExecutor
         else if (WhyNotDiscardTemporary is { } reason)
         {
             Fail(ResultCode.Error, reason);
+        }
+        else if (CanContinue() && WhyNotReturnTemporary() is { } tooLarge)
+        {
+            Fail(ResultCode.TemporaryTooLarge, tooLarge);
         }
         else if (CanContinue())
         {

@@ -139,6 +139,7 @@ internal sealed partial class EntryExecutor
     {
         Validate(start);
         bool undone = Refusal is not null || (_failed && IsAtomic);
+        _answer.WriteConnection(Refusal is null ? ReportConnection(isCommitted: !undone) : null);
         if (undone)
         {
             Undo(session.Entry);

@@ -44,6 +44,7 @@ internal sealed partial class EntryExecutor
             }
 
             _foreignKeys.Set(isOff);
+            _client.Set(PragmaFlags.ForeignKeysOff, isOff);
         }
 
         WriteChange(0);
@@ -61,7 +62,7 @@ internal sealed partial class EntryExecutor
 
         if (!_foreignKeys.RanWithout)
         {
-            if (_ordinal == 1)
+            if (_ordinal == 1 && !_client.IsPresent)
             {
                 _answer.RollBack(start);
                 Fail(ResultCode.Authorization, session.Errors.ForeignKeysPragmaAlone);

@@ -58,6 +58,7 @@ internal sealed partial class EntryExecutor
         SqlCommandCodec.ReadHead(call, out SqlItemReader items, takesRowCounts: session.Rules.ExpectsRowCounts);
         if (
             items.Count != 1
+            || RecompilesForConnection(items)
             || !items.ReadItem()
             || !session.Cache.TryGet(items.Sql.Span, out CachedStatement? cached)
             || cached.Traits.HasFlag(StatementTraits.TouchesVirtual)
@@ -79,4 +80,10 @@ internal sealed partial class EntryExecutor
         // After the last item, this verifies that no bytes remain.
         return !items.ReadItem();
     }
+
+    // Setting a pragma or creating temporary objects invalidates the compiled statements.
+    private bool RecompilesForConnection(SqlItemReader items) =>
+        session.CarriesConnections
+        && ConnectionParameter.Read(items) is { } state
+        && (state.HasTemporary || _sawPragma || (state.Pragmas | _client.Pragmas) != PragmaFlags.None);
 }

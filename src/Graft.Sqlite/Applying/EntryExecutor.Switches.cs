@@ -22,18 +22,22 @@ internal sealed partial class EntryExecutor
         if ((traits & (StatementTraits.KeepsReferences | StatementTraits.FollowsReferences)) != 0)
         {
             _modes.SetLegacyAlterTable(traits.HasFlag(StatementTraits.KeepsReferences));
+            _client.Set(PragmaFlags.LegacyAlterTable, _modes.KeepsReferences);
         }
         else if ((traits & (StatementTraits.TriggersRecurse | StatementTraits.TriggersRunOnce)) != 0)
         {
             _modes.SetRecursiveTriggers(traits.HasFlag(StatementTraits.TriggersRecurse));
+            _client.Set(PragmaFlags.RecursiveTriggers, _modes.TriggersRecurse);
         }
         else if (traits.HasFlag(StatementTraits.OpensSchema))
         {
             _tableRows.AreAccepted = true;
+            _client.Set(PragmaFlags.WritableSchema, isOn: true);
         }
         else
         {
             AddVirtualTables();
+            _client.Set(PragmaFlags.WritableSchema, isOn: false);
         }
 
         WriteChange(0);
@@ -43,7 +47,7 @@ internal sealed partial class EntryExecutor
     // ends with the request.
     private void CheckRecursiveTriggers(SqlAnswerMark start)
     {
-        if (_modes.TriggersRecurse && _ordinal == 1 && !_calls.AreOpen && CanContinue())
+        if (_modes.TriggersRecurse && _ordinal == 1 && !_calls.AreOpen && !_client.IsPresent && CanContinue())
         {
             _answer.RollBack(start);
             Fail(ResultCode.Authorization, session.Errors.RecursiveTriggersPragmaAlone);

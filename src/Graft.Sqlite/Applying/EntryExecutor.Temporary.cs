@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <content>
-/// Keeps a request from losing the rows that it holds in temporary tables (docs/internals/sqlite-effects.md, "Temporary
-/// objects").
+/// Recreates a connection's temporary objects, and keeps a request from losing the rows that it holds in them
+/// (docs/internals/sqlite-effects.md, "Temporary objects").
 /// </content>
 internal sealed partial class EntryExecutor
 {
@@ -12,9 +12,98 @@ internal sealed partial class EntryExecutor
     /// a later statement that is meant for a discarded table would use the stored table that it hid.
     /// </remarks>
     internal string? WhyNotDiscardTemporary =>
-        session.Temporary.UnusedCopy is { } table ? SqlErrors.UnusedTemporaryCopy(table)
+        _client.OwnsTemporary ? null
+        : session.Temporary.UnusedCopy is { } table ? SqlErrors.UnusedTemporaryCopy(table)
         : FindHiddenRelation() is { } name ? SqlErrors.TemporaryHidesStored(name)
         : null;
+
+    /// <summary>Whether the transaction may have changed temporary objects that its connection keeps.</summary>
+    internal bool MustReturnTemporary => _client.MustReturnTemporary(_traits | _calls.EarlierTraits);
+
+    /// <inheritdoc cref="CarriedConnection.IsPresent"/>
+    internal bool HasConnection => _client.IsPresent;
+
+    private string? WhyNotReturnTemporary()
+    {
+        if (!_client.OwnsTemporary || !session.Temporary.IsUsed)
+        {
+            return null;
+        }
+
+        RefreshSchema();
+        return _client.PrepareCommit(_traits | _calls.EarlierTraits);
+    }
+
+    // Runs the statements like the client's own, but on a separate budget. The objects end up outside the entry's
+    // savepoint, so they survive its rollback, and a retry finds them in place.
+    private bool TryRestore(TemporaryImage image)
+    {
+        if (session.Temporary.Objects.Count > 0)
+        {
+            return true;
+        }
+
+        (SqlCommandHead head, IReadOnlyList<SkippedStatement> skipped, int level, long steps) = (
+            _head,
+            _skipped,
+            _level,
+            _meter.Used
+        );
+        (_head, _skipped, _inTransaction) = (head with { AllOrNothing = true }, [], false);
+        _meter.Begin(SqlRequest.StepBudgetMax);
+        SqlFailure? failure = TemporaryScript.Run(session.Connection, image, RunRestoring);
+        (_head, _skipped, _level, _inTransaction) = (head, skipped, level, _calls.AreOpen);
+        _meter.Begin(head.StepBudget);
+        _meter.Pay(steps);
+        _answer.Begin(head.AnswerBytesMax);
+        if (failure is not null)
+        {
+            _lost = _lost is null ? null : new(SkippedStatement.Whole, failure.Code, failure.Message, 0, default);
+            Refuse(failure.Code, failure.Message);
+            return false;
+        }
+
+        session.Entry.Release();
+        session.Entry.Begin();
+        session.Temporary.Begin();
+        session.Cache.Clear();
+        (_traits, _ordinal, _failed, _calls.HaveWritten) = (StatementTraits.None, 0, false, false);
+        return true;
+    }
+
+    private SqlFailure? RunRestoring(byte[] sql, ReadOnlySpan<SqlValue> values)
+    {
+        _level = 0;
+        do
+        {
+            _answer.Begin(int.MaxValue);
+            (_traits, _ordinal, _failed, _mustRetry) = (StatementTraits.None, 0, false, false);
+            _binder.Clear();
+            foreach (SqlValue value in values)
+            {
+                _binder.Add(default, value);
+            }
+
+            RunCompiled(sql, isOnlyItem: true);
+        } while (_mustRetry && _ordinal == 1);
+
+        // A second statement in a definition would have run without foreign keys.
+        if (_ordinal > 1)
+        {
+            _mustRetry = false;
+            return new SqlFailure(0, ResultCode.Error, ConnectionErrors.InvalidDefinition);
+        }
+
+        if (_lost is { } lost)
+        {
+            return new SqlFailure(0, lost.Code, lost.Message);
+        }
+
+        ValidateSchema();
+        return Refusal is not null ? new SqlFailure(0, RefusalCode, Refusal)
+            : _failed ? SqlAnswerCodec.FindFailure(_answer.End(0))
+            : null;
+    }
 
     private string? FindHiddenRelation() =>
         session.Temporary.Objects.Count == 0
@@ -36,7 +125,14 @@ internal sealed partial class EntryExecutor
             return;
         }
 
-        if (session.Temporary.Failure is var (code, error))
+        if (_client.OwnsTemporary)
+        {
+            if (WhyNotReturnTemporary() is { } tooLarge)
+            {
+                Refuse(ResultCode.TemporaryTooLarge, session.Errors.NotApplied(tooLarge));
+            }
+        }
+        else if (session.Temporary.Failure is var (code, error))
         {
             if (_traits.HasFlag(StatementTraits.WritesMain) || WhyNotDiscardTemporary is not null)
             {
@@ -51,7 +147,7 @@ internal sealed partial class EntryExecutor
 
     private void RecordCopies(SqliteStatement statement, StatementTraits traits, int code)
     {
-        if (session.Temporary.IsUsed && code == ResultCode.Done)
+        if (session.Temporary.IsUsed && !_client.OwnsTemporary && code == ResultCode.Done)
         {
             session.Temporary.RecordStatement(statement.Sql, WritesOnlyTemporary(traits), session.Names.Objects);
         }
@@ -72,6 +168,7 @@ internal sealed partial class EntryExecutor
         if (
             session.ReplicatesEffects
             && !_calls.AreOpen
+            && !_client.OwnsTemporary
             && !session.Temporary.IsUsed
             && _authorizer.Rights is null
             && session.Hooks.Observer is null

@@ -21,7 +21,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     private const int ShownBytesMax = 500;
 
     private readonly SqlAnswerWriter _answer = new();
-    private readonly ParameterBinder _binder = new(session.Errors);
+    private readonly ParameterBinder _binder = new(session.Errors, session.CarriesConnections);
     private readonly WriteAuthorizer _authorizer = session.Hooks.Authorizer;
     private IReadOnlyList<SkippedStatement> _skipped = [];
     private SqlCommandHead _head;
@@ -101,6 +101,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return new EntryEnd(_answer.Refuse(whole.Steps, whole.Code, Encoding.UTF8.GetBytes(whole.Message)), null);
         }
 
+        AdoptConnection(items);
         SqlAnswerMark start = _answer.Mark();
         if (isLoaded)
         {
@@ -157,6 +158,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         _foreignKeys.Begin();
         session.DeferredKeys.Restart();
         session.Temporary.Begin();
+        _client.Reset();
         session.Entry.Begin();
         session.ResetChanges();
         session.Hooks.BeginEntry(at.Seed);
@@ -272,7 +274,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             _foreignKeys.EndStatement();
             RefreshSchema();
             RestartKeys();
-            if (_tableRows.AreAccepted && VirtualTableRow.Read(sql[at..]) is { } row)
+            if (_tableRows.AreAccepted && !IsQueryOnly && VirtualTableRow.Read(sql[at..]) is { } row)
             {
                 at += row.Length;
                 AddSchemaRow(row);
@@ -300,7 +302,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             );
             int code = Prepare(text[at..], out SqliteStatement? statement, out int used);
             _authorizer.IsTrusted = true;
-            StatementTraits traits = _authorizer.Traits;
+            StatementTraits traits = _authorizer.Traits | Replacements.TraitsOf(session, statement);
             _traits |= traits;
             SqlCost triggers = _authorizer.Triggers;
             if (!PayFor(triggers))
@@ -465,6 +467,12 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return;
         }
 
+        if (IsQueryOnly && !statement.IsReadOnly && !statement.IsExplain)
+        {
+            Fail(ResultCode.ReadOnly, ConnectionErrors.QueryOnly);
+            return;
+        }
+
         _calls.HaveWritten |= !statement.IsReadOnly && !statement.IsExplain && !WritesOnlyTemporary(traits);
 
         _foreignKeys.BeginStatement();
@@ -575,24 +583,5 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             statement.Reset();
             session.Single.Release();
         }
-    }
-
-    // Whether the statement sets changes(). Other statements leave the count unchanged.
-    private static bool Counts(SqliteStatement statement, StatementTraits traits) =>
-        !statement.IsReadOnly
-        && (traits & (StatementTraits.ChangesRows | StatementTraits.ChangesSchema | StatementTraits.Analyzes))
-            == StatementTraits.ChangesRows;
-
-    // A virtual table's inner statements, which a savepoint can trigger, also affect changes().
-    private bool ShowChanges()
-    {
-        bool isNeeded = session.Changes != _changes;
-        if (isNeeded)
-        {
-            session.ResetChanges();
-        }
-
-        session.Hooks.ShowChanges(isNeeded ? _changes : 0);
-        return isNeeded;
     }
 }

@@ -5,6 +5,9 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class OpenCalls
 {
+    /// <inheritdoc cref="EntryExecutor.IsForked"/>
+    internal bool IsForked { get; set; }
+
     /// <summary>Whether an interactive transaction is running.</summary>
     internal bool AreOpen { get; set; }
 

@@ -36,8 +36,9 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// </summary>
     internal bool HasWritten => _executor.HasWritten;
 
-    /// <summary>Whether a commit has something to apply or to reject.</summary>
-    internal bool NeedsCommit => HasWritten || _executor.WhyNotDiscardTemporary is not null;
+    /// <summary>Whether a commit has something to apply, to return or to reject.</summary>
+    internal bool NeedsCommit =>
+        HasWritten || _executor.MustReturnTemporary || _executor.WhyNotDiscardTemporary is not null;
 
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;
@@ -168,6 +169,12 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         return TransactionCodec.Encode(_head with { IsCheap = isCheap }, _calls);
     }
 
+    /// <summary>
+    /// Returns the result of a commit that changes only temporary objects, and so needs no command. Call after
+    /// <see cref="WhyNotCommit"/>.
+    /// </summary>
+    internal byte[] LocalResult() => _executor.CommitResult();
+
     /// <summary>Rolls back the transaction so that another can begin.</summary>
     internal void RollBack()
     {
@@ -189,6 +196,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     {
         if (
             !_executor.HasFailed
+            || _executor.HasConnection
             || !session.ReplicatesEffects
             || session.Temporary.IsUsed
             || session.Hooks.Authorizer.Rights is not null

@@ -56,7 +56,7 @@ internal static class FingerprintProbe
         }
 
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()));
-        string set = rules == SqlRules.First ? "" : $", {SqlRules.Label(rules.Number)}";
+        string set = rules == SqlRules.First ? "" : $", {RuleSetLabel.Of(rules.Number)}";
         string keys = foreignKeys ? Fingerprint.KeysEnforced : Fingerprint.KeysNotEnforced;
         return new Fingerprint(
             Convert.ToHexStringLower(hash.AsSpan(0, hash.Length / 2)),

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -19,8 +17,6 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed record SqlRules
 {
-    private const string LabelPrefix = "SQL rules ";
-
     /// <summary>The rule set of the first release.</summary>
     internal static readonly SqlRules First = new()
     {
@@ -156,6 +152,7 @@ internal sealed record SqlRules
     internal static readonly SqlRules Fifth = Fourth with
     {
         Number = 5,
+        CarriesConnections = true,
         MarksCheapCommits = true,
         ReleasedAs = null,
         ExtendsRowChanges = true,
@@ -409,6 +406,9 @@ internal sealed record SqlRules
     /// </summary>
     public bool MarksSubtypes { get; init; }
 
+    /// <summary>Under effects replication, a request's <see cref="ConnectionState"/> is used and returned.</summary>
+    public bool CarriesConnections { get; init; }
+
     /// <summary>A commit may have the flag <see cref="TransactionHead.IsCheap"/>, which rule set 4 rejects.</summary>
     public bool MarksCheapCommits { get; init; }
 
@@ -567,27 +567,6 @@ internal sealed record SqlRules
     /// has one.
     /// </summary>
     internal string ReleasedForNewer { get; init; } = "";
-
-    /// <summary>Returns the display name of a set.</summary>
-    internal static string Label(int number) => string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{number}");
-
-    /// <summary>
-    /// Parses the rule set number from an engine's description, even if this build does not know that set.
-    /// </summary>
-    internal static int NumberIn(string description)
-    {
-        int label = description.IndexOf(LabelPrefix, StringComparison.Ordinal);
-        ReadOnlySpan<char> digits = label < 0 ? "" : description.AsSpan(label + LabelPrefix.Length);
-        int end = digits.IndexOfAnyExceptInRange('0', '9');
-        return int.TryParse(
-            end < 0 ? digits : digits[..end],
-            NumberStyles.None,
-            CultureInfo.InvariantCulture,
-            out int number
-        )
-            ? number
-            : First.Number;
-    }
 
     /// <summary>
     /// Returns the name by which nodes identify the set. The name of an unreleased set lists all properties, so that a

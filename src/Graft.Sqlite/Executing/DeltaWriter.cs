@@ -58,6 +58,10 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         long growth = Math.Max(0, (long)overlay.PageCount - overlay.Before.PageCount) * overlay.PageSize;
         var execution = new Execution(result, SqlAnswerCodec.Abbreviate(result), effects)
         {
+            // A retry must return the connection's temporary rows, which may be the only copy of deleted data.
+            RetainsResult =
+                result.Length > EffectsEncoder.ResultBytesMax
+                && SqlAnswerCodec.Decode(result).Connection?.Temporary is not null,
             Parts = hasParts ? this : null,
             HeldBytes = overlay.OpenBytes,
             GrowthBytes = growth,

@@ -97,7 +97,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
         if (!engine.Rules.AllowsEffects)
         {
             throw Rejection(
-                $"the cluster uses {SqlRules.Label(engine.Rules.Number)}. Upgrade all members to this release first"
+                $"the cluster uses {RuleSetLabel.Of(engine.Rules.Number)}. Upgrade all members to this release first"
             );
         }
 

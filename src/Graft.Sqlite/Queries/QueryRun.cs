@@ -11,6 +11,8 @@ internal static class QueryRun
     private const long FunctionStepsMax = 400_000_000;
     private const long FunctionStepsPerSecond = 40_000_000;
 
+    private static readonly ConnectionState Unchanged = new() { IsUnchanged = true };
+
     /// <summary>Runs a query.</summary>
     /// <param name="reader">A reader with an open transaction.</param>
     /// <param name="query">The query.</param>
@@ -47,7 +49,11 @@ internal static class QueryRun
                 ? Math.Min(head.AnswerBytesMax, SqlQuery.AnswerBytesCeiling)
                 : head.AnswerBytesMax,
         };
-        var state = new State(reader, head, emit);
+        ConnectionState? connection = reader.CarriesConnections ? ConnectionParameter.Read(items) : null;
+        var state = new State(reader, head, emit)
+        {
+            KeepsTemporary = connection is { Future: not ConnectionFuture.OneShot },
+        };
         reader.Answer.Begin(head.AnswerBytesMax);
         reader.Hooks.Begin(head.TimeMax > spent ? head.TimeMax - spent : TimeSpan.Zero, cancellation);
         reader.Functions.Begin(
@@ -61,6 +67,12 @@ internal static class QueryRun
         try
         {
             reader.RefreshSchema();
+            if (connection is not null && ReaderConnection.Begin(reader, connection, query.Items.Span) is { } failure)
+            {
+                FailToBegin(state, failure);
+                items.ReadItem();
+            }
+
             while (!state.Ended && items.ReadItem())
             {
                 state.Item = items.Item;
@@ -89,6 +101,7 @@ internal static class QueryRun
         finally
         {
             TemporaryBudget.Current = null;
+            ReaderConnection.End();
             reader.Hooks.End();
         }
 
@@ -100,9 +113,25 @@ internal static class QueryRun
 
         // Hide the step count from restricted accounts: rows that a view filters out take steps too.
         long steps = reader.Hooks.Authorizer.Rights is null ? state.Steps : 0;
+        reader.Answer.WriteConnection(connection is not null && state.Refusal is null ? Unchanged : null);
         return state.Refusal is not { } reason ? reader.Answer.Release(steps)
             : emit is null ? reader.Answer.EndRefused(steps, state.RefusalCode, Encoding.UTF8.GetBytes(reason))
             : reader.Answer.Refuse(steps, state.RefusalCode, Encoding.UTF8.GetBytes(reason));
+    }
+
+    // Ends the query, and reports the error as the result of its first item.
+    private static void FailToBegin(State state, SqlFailure failure)
+    {
+        if (ResultCode.Primary(failure.Code) is ResultCode.Interrupt or ResultCode.Full or ResultCode.NoMemory)
+        {
+            Fail(state, failure.Code);
+        }
+        else
+        {
+            state.Refuse(failure.Code, failure.Message);
+        }
+
+        state.HasLostSnapshot = true;
     }
 
     private static void RunText(State state, ReadOnlySpan<byte> sql)
@@ -376,8 +405,8 @@ internal static class QueryRun
                 state.Fail(code, QueryErrors.ReadOnly);
                 break;
             default:
-                bool isRestricted = reader.Hooks.Authorizer.Rights is not null;
-                FailOrThrow(state, code, (isRestricted ? null : reader.TemporaryNames?.Explain(message)) ?? message);
+                bool hasNoHint = state.KeepsTemporary || reader.Hooks.Authorizer.Rights is not null;
+                FailOrThrow(state, code, (hasNoHint ? null : reader.TemporaryNames?.Explain(message)) ?? message);
                 break;
         }
     }
@@ -399,6 +428,9 @@ internal static class QueryRun
         internal Reader Reader { get; } = reader;
 
         internal SqlQueryHead Head { get; } = head;
+
+        /// <summary>Whether the query belongs to a connection whose temporary objects don't expire.</summary>
+        internal bool KeepsTemporary { get; init; }
 
         internal int Item { get; set; }
 

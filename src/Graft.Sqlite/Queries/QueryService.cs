@@ -195,14 +195,14 @@ internal sealed class QueryService(
                 reader.ThrowIfUnreadable();
             });
             reader.End();
-            isReusable = true;
+            isReusable = !reader.IsPrivate;
         }
         catch (Exception exception)
             when (exception is OperationCanceledException or SqlFormatException or ChangeStreamException)
         {
             // The reader is still usable.
             reader.End();
-            isReusable = reader.Pin?.Pages.Failure is null;
+            isReusable = !reader.IsPrivate && reader.Pin?.Pages.Failure is null;
             throw;
         }
         catch (SqliteException exception)

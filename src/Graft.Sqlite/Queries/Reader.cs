@@ -18,8 +18,7 @@ internal sealed class Reader : IDisposable
     private readonly SqliteStatement _pinSnapshot;
     private readonly SqliteStatement _end;
     private readonly SqliteStatement _schema;
-    private long _schemaVersion = -1;
-    private (SchemaCosts Costs, SchemaNames Names) _known = (SchemaCosts.Empty, SchemaNames.Empty);
+    private (long Version, SchemaCosts Costs, SchemaNames Names) _known = (-1, SchemaCosts.Empty, SchemaNames.Empty);
     private byte[] _timeZone = [];
     private volatile bool _isReading;
 
@@ -42,6 +41,7 @@ internal sealed class Reader : IDisposable
         try
         {
             SchemaTable.Register(connection);
+            ReaderConnection.Register(connection);
             Functions.Vectors = new VectorSearch(connection)
             {
                 WhyNotRead = table => Hooks.Authorizer.Rights?.WhyNotRead(table),
@@ -101,6 +101,12 @@ internal sealed class Reader : IDisposable
 
     /// <summary>The node's recent temporary names; null under statement replication.</summary>
     internal RecentTemporaryNames? TemporaryNames => Pin?.Pages.Factory.TemporaryNames;
+
+    /// <inheritdoc cref="WriterSession.CarriesConnections"/>
+    internal bool CarriesConnections => Pin is not null && Rules.CarriesConnections;
+
+    /// <summary>Whether the connection has one client's objects or pragmas, and must serve no other query.</summary>
+    internal bool IsPrivate { get; set; }
 
     internal StatementGate Gate { get; }
 
@@ -183,15 +189,23 @@ internal sealed class Reader : IDisposable
     {
         long version = _schema.StepOrThrow() ? _schema.Integer(0) : -1;
         _schema.Reset();
-        if (version != _schemaVersion)
+        if (version != _known.Version)
         {
-            Cache.Clear();
-            SchemaObject[] objects = SchemaObject.ReadAll(Connection);
-            var costs = new SchemaCosts(objects, isExact: true, isBounded: true);
-            _known = (costs, new SchemaNames(Connection, objects, costs));
-            Hooks.Authorizer.ViewsOfOwn = Names.ViewsOfOwn;
-            _schemaVersion = version;
+            LoadSchema();
+            _known.Version = version;
         }
+    }
+
+    /// <summary>Reloads the schema information, including a client's temporary objects.</summary>
+    internal void LoadSchema()
+    {
+        Cache.Clear();
+        SchemaObject[] objects = IsPrivate
+            ? [.. Names.Objects, .. SchemaObject.ReadTemporary(Connection)]
+            : SchemaObject.ReadAll(Connection);
+        var costs = new SchemaCosts(objects, isExact: true, isBounded: true);
+        (_known.Costs, _known.Names) = (costs, new SchemaNames(Connection, objects, costs));
+        Hooks.Authorizer.ViewsOfOwn = Names.ViewsOfOwn;
     }
 
     /// <summary>

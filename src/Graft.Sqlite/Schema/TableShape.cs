@@ -27,10 +27,12 @@ internal static class TableShape
             connection,
             $"SELECT name FROM {schema}pragma_table_xinfo({Literal(table)}, 'main')"
         );
-        return hasRowId
-            ? RowIdNames.FirstOrDefault(name => !names.Contains(name, StringComparer.OrdinalIgnoreCase))
-            : null;
+        return hasRowId ? RowIdName(names) : null;
     }
+
+    /// <summary>Returns a name of the rowid that none of the columns has, or null.</summary>
+    internal static string? RowIdName(List<string> columns) =>
+        RowIdNames.FirstOrDefault(name => !columns.Contains(name, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>Returns the names of the stored columns.</summary>
     internal static List<string> StoredColumns(SqliteConnection connection, string table) =>

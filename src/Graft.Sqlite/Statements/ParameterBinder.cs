@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>
 /// Holds the parameter values of one item (SQL text) of a request, and binds them to the item's statements in order.
 /// </summary>
-internal sealed class ParameterBinder(SqlErrors errors)
+internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = false)
 {
     // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier
     // requests. So the server passes those values as parameters of the first item.
@@ -50,9 +50,18 @@ internal sealed class ParameterBinder(SqlErrors errors)
         ExpectedRowCount = items.ExpectedRowCount;
         while (items.ReadParameter(out ReadOnlyMemory<byte> name, out SqlValue value))
         {
-            _values.Add((name, value));
-            Longest = Math.Max(Longest, value.Length);
+            if (!skipsConnection || !name.Span.SequenceEqual(ConnectionParameter.Name))
+            {
+                Add(name, value);
+            }
         }
+    }
+
+    /// <summary>Adds a value, which is positional if the name is empty.</summary>
+    internal void Add(ReadOnlyMemory<byte> name, SqlValue value)
+    {
+        _values.Add((name, value));
+        Longest = Math.Max(Longest, value.Length);
     }
 
     /// <summary>Binds a statement's parameters: named ones by name, the others in order.</summary>

@@ -215,7 +215,10 @@ internal sealed class OpenTransaction(
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
-    /// <returns>Null if there is nothing to commit.</returns>
+    /// <returns>
+    /// Null if there is nothing to commit. If only the connection's temporary objects have changed, the commit's result
+    /// instead of a command (<see cref="SqlAnswerCodec.IsDone"/>).
+    /// </returns>
     /// <exception cref="TransactionRefusedException">
     /// The transaction cannot be committed. <see cref="IsOpen"/> shows whether it is still open.
     /// </exception>
@@ -235,7 +238,10 @@ internal sealed class OpenTransaction(
 
                 if (reason is null || !forked.IsActive)
                 {
-                    await CloseAsync(reason ?? TransactionRefusedException.Ended, keepsIds: command is not null);
+                    await CloseAsync(
+                        reason ?? TransactionRefusedException.Ended,
+                        keepsIds: command is not null && !SqlAnswerCodec.IsDone(command)
+                    );
                 }
 
                 return reason is null ? command : throw TransactionRefusedException.Of(reason);
@@ -245,7 +251,7 @@ internal sealed class OpenTransaction(
                     reason = run.WhyNotCommit();
                     if (reason is null)
                     {
-                        command = run.Command();
+                        command = run.HasWritten ? run.Command() : run.LocalResult();
                         forked.RollBack();
                     }
 

@@ -203,8 +203,8 @@ internal sealed class ClusterEngineConfig(Engines engines)
         int ready = all - Awaited(members).Count();
         if (NeedsNoCopy && _refusal is null)
         {
-            return $"uses {SqlRules.Label(Current.Rules.Number)}, and will switch to "
-                + $"{SqlRules.Label(Engines.Own.Rules.Number)} once all members run a release that supports them"
+            return $"uses {RuleSetLabel.Of(Current.Rules.Number)}, and will switch to "
+                + $"{RuleSetLabel.Of(Engines.Own.Rules.Number)} once all members run a release that supports them"
                 + $" ({ready} of {all} are ready)";
         }
 
@@ -269,10 +269,10 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
     private SqliteLibraryException Missing(Fingerprint needed, string prefix)
     {
-        int rules = SqlRules.NumberIn(needed.Description);
+        int rules = RuleSetLabel.NumberIn(needed.Description);
         return new SqliteLibraryException(
             rules > SqlRules.Newest.Number
-                ? $"{prefix} {needed.Description}. This requires {SqlRules.Label(rules)}, but this release "
+                ? $"{prefix} {needed.Description}. This requires {RuleSetLabel.Of(rules)}, but this release "
                     + $"supports only versions up to {SqlRules.Newest.Number}, so this node has stopped "
                     + "applying entries."
                     + " Upgrade this node to the release that the other nodes run, and restart it. "

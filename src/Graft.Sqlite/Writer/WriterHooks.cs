@@ -31,7 +31,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     private EntryRandom _random;
     private int _totalChangesBase;
     private (long Allowed, long Left) _calls;
-    private int? _shownChanges;
+    private (int Changes, long EarlierTotal) _shown;
 
     internal WriterHooks(SqliteConnection connection, SqlRules rules, TemporarySchema temporary)
     {
@@ -114,6 +114,17 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>The number of pages in the WAL, as of the last commit.</summary>
     internal int WalPages { get; private set; }
 
+    /// <summary>The value of <c>total_changes()</c>, which may include the client's earlier requests.</summary>
+    internal long ConnectionChanges
+    {
+        get => _shown.EarlierTotal + EntryChanges;
+        set
+        {
+            _shown.EarlierTotal = value;
+            RestoreTotalChanges(0);
+        }
+    }
+
     // sqlite3_total_changes is a 32-bit counter that covers the lifetime of the connection and wraps around.
     // Differences are correct modulo 2^32, so all arithmetic on the counter is unchecked.
     private int EntryChanges => unchecked(_connection.Library.TotalChanges(_connection.Handle) - _totalChangesBase);
@@ -143,7 +154,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             _connection.Library.SetLastInsertRowId(_connection.Handle, 0);
         }
 
-        _shownChanges = null;
+        _shown = default;
         SawLastRowId = false;
         SawAutomerge = false;
     }
@@ -161,7 +172,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// Makes <c>changes()</c> return the previous statement's count, although a virtual table's inner statements have
     /// run since. SQLite's own count must be zero at this point.
     /// </summary>
-    internal void ShowChanges(int changes) => _shownChanges = changes;
+    internal void ShowChanges(int changes) => _shown.Changes = changes;
 
     /// <summary>
     /// Subtracts changes from <c>total_changes()</c>, such as those of a statement that was rolled back with its
@@ -290,7 +301,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             {
                 SqliteLibrary library = hooks._connection.Library;
                 int changes = library.Changes(hooks._connection.Handle);
-                library.ResultInt64(context, changes == 0 ? hooks._shownChanges ?? 0 : changes);
+                library.ResultInt64(context, changes == 0 ? hooks._shown.Changes : changes);
             }
         }
         catch (Exception exception)
@@ -307,7 +318,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             WriterHooks? hooks = _running;
             if (hooks is not null)
             {
-                hooks._connection.Library.ResultInt64(context, hooks.EntryChanges);
+                hooks._connection.Library.ResultInt64(context, hooks.ConnectionChanges);
             }
         }
         catch (Exception exception)

@@ -142,6 +142,9 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Whether only the leader executes the session's writes, so that they needn't be deterministic.</summary>
     internal bool ReplicatesEffects => Temporary.IsAllowed;
 
+    /// <summary>Whether the session uses and returns the <see cref="ConnectionState"/> of a request.</summary>
+    internal bool CarriesConnections => ReplicatesEffects && Rules.CarriesConnections;
+
     internal TemporarySchema Temporary => Hooks.Authorizer.Temporary;
 
     /// <inheritdoc cref="DeferredKeys.AreEnforced"/>

@@ -12,7 +12,8 @@ namespace Graft;
 internal readonly struct EffectsEncoder
 {
     /// <summary>
-    /// The size of the largest result that an entry carries, which is the largest that a session keeps.
+    /// The size of the largest result that an entry carries and a session keeps, unless
+    /// <see cref="Execution.RetainsResult"/> is set.
     /// </summary>
     internal const int ResultBytesMax = 256 << 10;
 
@@ -42,7 +43,7 @@ internal readonly struct EffectsEncoder
         int payloadBytesMax
     )
     {
-        bool isWhole = execution.Result.Length <= ResultBytesMax;
+        bool isWhole = execution.Result.Length <= ResultBytesMax || execution.RetainsResult;
         _effects = execution.Effects;
         _result = isWhole ? execution.Result : execution.BriefResult;
         _command = execution.OmitsCommand ? default : command;

@@ -18,6 +18,12 @@ internal readonly record struct Execution(
     /// </summary>
     internal IEffectsParts? Parts { get; init; }
 
+    /// <summary>
+    /// Whether the log and the session keep the result for a retry even if it is large. The result and the effects must
+    /// fit in 4 MiB. Nodes of release 0.3.0 would drop such a result, so none of them may be a member.
+    /// </summary>
+    internal bool RetainsResult { get; init; }
+
     /// <summary>Whether the entry omits the command, because the effects repeat the command's bytes.</summary>
     internal bool OmitsCommand { get; init; }
 

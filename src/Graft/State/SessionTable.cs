@@ -21,7 +21,8 @@ namespace Graft;
 /// (S3) Memory is bounded. There are at most <see cref="SessionsMax"/> regular sessions (the longest idle are evicted),
 /// at most <see cref="AnswersMax"/> responses per session (the lowest number is evicted), at most
 /// <see cref="AnswerBytesMax"/> bytes in total after each <see cref="Prune"/>, and no response larger than
-/// <see cref="AnswerMax"/>. An evicted command is reported as "forgotten" and is not applied again.
+/// <see cref="AnswerMax"/> unless its log entry carries it. An evicted command is reported as "forgotten" and is not
+/// applied again.
 /// </para>
 /// <para>
 /// (S4) Nothing depends on when a response becomes available. Commands are applied in batches whose boundaries differ
@@ -225,9 +226,9 @@ internal sealed class SessionTable
 
     /// <summary>
     /// Stores the response for a sequence number that <see cref="Check"/> accepted, if the number is still remembered.
-    /// <paramref name="isTooLarge"/> stands for a response that was too large for the log to carry.
+    /// <paramref name="isTooLarge"/> is the log entry's decision; if null, <see cref="AnswerMax"/> decides.
     /// </summary>
-    internal void Record(ulong id, ulong sequence, ReadOnlyMemory<byte> answer, bool isTooLarge = false)
+    internal void Record(ulong id, ulong sequence, ReadOnlyMemory<byte> answer, bool? isTooLarge = null)
     {
         using Lock.Scope locked = _gate.EnterScope();
         if (
@@ -235,16 +236,40 @@ internal sealed class SessionTable
             && session.Answers.TryGetValue(sequence, out SessionAnswer cached)
         )
         {
-            isTooLarge |= answer.Length > AnswerMax;
-            answer = isTooLarge ? default : answer;
+            isTooLarge ??= answer.Length > AnswerMax;
+            answer = isTooLarge.Value ? default : answer;
             session.Answers[sequence] = cached with
             {
                 Answer = answer,
-                Fate = isTooLarge ? CachedResponseState.TooLarge : cached.Fate,
+                Fate = isTooLarge.Value ? CachedResponseState.TooLarge : cached.Fate,
             };
             Rows?.MarkChanged(new StateKey(StateRowKind.Answer, id, sequence));
-            session.AnswerBytes += answer.Length;
-            _answerBytes += answer.Length;
+            session.AnswerBytes += answer.Length - cached.Answer.Length;
+            _answerBytes += answer.Length - cached.Answer.Length;
+            if (answer.Length > AnswerMax)
+            {
+                DropOldLargeAnswers();
+            }
+        }
+    }
+
+    // Large responses get half of the budget, so that they displace each other rather than the ordinary ones.
+    private void DropOldLargeAnswers()
+    {
+        long bytes = 0;
+        IEnumerable<(ulong, ulong, int)> large =
+            from session in _sessions.Values
+            from each in session.Answers
+            where each.Value.Answer.Length > AnswerMax
+            orderby each.Value.Index.Value descending
+            select (session.Id, each.Key, each.Value.Answer.Length);
+        foreach ((ulong id, ulong sequence, int length) in large.ToArray())
+        {
+            bytes += length;
+            if (bytes > AnswerBytesMax / 2)
+            {
+                Record(id, sequence, default, isTooLarge: true);
+            }
         }
     }
 

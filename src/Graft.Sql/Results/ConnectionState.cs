@@ -1,0 +1,112 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// The state that SQLite keeps for a connection between statements. The client holds it and sends it with each request,
+/// so it doesn't depend on any node (docs/internals/sqlite-effects.md, "Connection state").
+/// </summary>
+internal sealed record ConnectionState
+{
+    /// <summary>The limit on <see cref="TotalChanges"/>, which leaves room to add a request's changes.</summary>
+    internal const long TotalChangesMax = long.MaxValue / 2;
+
+    private const int FutureMask = 3;
+    private const int UnchangedFlag = 4;
+
+    /// <summary>The state of a new connection.</summary>
+    internal static ConnectionState Initial { get; } = new();
+
+    /// <summary>The value of <c>last_insert_rowid()</c>.</summary>
+    internal long LastRowId { get; init; }
+
+    /// <summary>The value of <c>changes()</c>.</summary>
+    internal long Changes { get; init; }
+
+    /// <summary>The value of <c>total_changes()</c>.</summary>
+    internal long TotalChanges { get; init; }
+
+    internal PragmaFlags Pragmas { get; init; }
+
+    /// <summary>The temporary objects. Null if there are none or, in a response, if they are unchanged.</summary>
+    internal TemporaryImage? Temporary { get; init; }
+
+    internal ConnectionFuture Future { get; init; }
+
+    /// <summary>
+    /// In a response, whether the request changed nothing. A client may read the end of a streamed result after later
+    /// requests, and must not go back to the older values then.
+    /// </summary>
+    internal bool IsUnchanged { get; init; }
+
+    internal bool HasTemporary => Temporary is { Objects.Count: > 0 };
+
+    /// <summary>The number of bytes that <see cref="Write"/> produces.</summary>
+    internal int Size =>
+        2
+        + sizeof(long)
+        + SqlByteWriter.SizeOf(Changes)
+        + SqlByteWriter.SizeOf(TotalChanges)
+        + SqlByteWriter.SizeOfBlob(Temporary?.Bytes.Length ?? 0);
+
+    /// <summary>Decodes a state, which doesn't reference the input afterwards.</summary>
+    /// <exception cref="SqlFormatException">The data is malformed.</exception>
+    internal static ConnectionState Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new SqlByteReader(bytes);
+        long flags = reader.ReadNumber("the flags of a connection", 0, FutureMask | UnchangedFlag);
+        var state = new ConnectionState
+        {
+            Future = (ConnectionFuture)(flags & FutureMask),
+            IsUnchanged = (flags & UnchangedFlag) != 0,
+            Pragmas = (PragmaFlags)reader.ReadNumber("the pragmas of a connection", 0, (long)PragmaFlags.All),
+            LastRowId = reader.ReadInt64("a rowid"),
+            Changes = reader.ReadNumber("a count of changes", 0, int.MaxValue),
+            TotalChanges = reader.ReadNumber("a total of changes", 0, TotalChangesMax),
+            Temporary = reader.ReadBlob("the length of temporary objects") is { IsEmpty: false } image
+                ? TemporaryImage.Decode(image.Span)
+                : null,
+        };
+        reader.ExpectEnd();
+        return state;
+    }
+
+    internal byte[] Encode()
+    {
+        using var writer = new SqlByteWriter(Size);
+        Write(writer);
+        return writer.TakeArray();
+    }
+
+    internal void Write(SqlByteWriter writer)
+    {
+        writer.WriteNumber((int)Future | (IsUnchanged ? UnchangedFlag : 0));
+        writer.WriteNumber((int)Pragmas);
+        writer.WriteInt64(LastRowId);
+        writer.WriteNumber(Changes);
+        writer.WriteNumber(TotalChanges);
+        writer.WriteBlob(Temporary is null ? default : Temporary.Bytes.Span);
+    }
+
+    /// <summary>Returns the state after a query, a write or a call of a transaction.</summary>
+    internal ConnectionState After(SqlAnswer answer) =>
+        answer.Connection is { IsUnchanged: false } next
+            ? next with
+            {
+                Future = Future,
+                Temporary = TemporaryAfter(next),
+            }
+            : this;
+
+    /// <summary>Returns the state after a transaction. As in SQLite, counters and pragmas survive a rollback.</summary>
+    /// <param name="commit">The response to the commit; null if nothing was committed.</param>
+    internal ConnectionState AfterTransaction(SqlAnswer? commit) =>
+        this with
+        {
+            Pragmas = Pragmas & ~PragmaFlags.DeferForeignKeys,
+            Temporary = TemporaryAfter(commit?.Connection),
+        };
+
+    private TemporaryImage? TemporaryAfter(ConnectionState? next) =>
+        next?.Temporary is null ? Temporary
+        : next.HasTemporary ? next.Temporary
+        : null;
+}
