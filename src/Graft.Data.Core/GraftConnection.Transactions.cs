@@ -1,7 +1,7 @@
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using Graft.Client;
+using Graft.Sqlite;
 
 namespace Graft.Data;
 
@@ -9,7 +9,10 @@ namespace Graft.Data;
 public sealed partial class GraftConnection
 {
     /// <summary>Begins a transaction. Nothing is sent to the cluster until its first command.</summary>
-    /// <param name="isolationLevel">The minimum isolation level. Transactions are always serializable.</param>
+    /// <param name="isolationLevel">
+    /// The minimum isolation level. Transactions are always serializable, and normally take the write lock.
+    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> only if the first command writes.
+    /// </param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public new GraftTransaction BeginTransaction(IsolationLevel isolationLevel = IsolationLevel.Unspecified) =>
         SyncOverAsync.Wait(() => Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel))));
@@ -18,17 +21,20 @@ public sealed partial class GraftConnection
     public new GraftTransaction BeginTransaction() => BeginTransaction(IsolationLevel.Unspecified);
 
     /// <summary>Begins a transaction.</summary>
-    /// <param name="deferred">Ignored, because transactions take no locks and never block others.</param>
+    /// <param name="deferred">Whether the transaction takes the write lock only if its first command writes.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
-    [SuppressMessage("Style", "IDE0060", Justification = "Matches the signature of SqliteConnection.")]
-    public GraftTransaction BeginTransaction(bool deferred) => BeginTransaction(IsolationLevel.Unspecified);
+    public GraftTransaction BeginTransaction(bool deferred) =>
+        BeginTransaction(deferred ? IsolationLevel.ReadUncommitted : IsolationLevel.Unspecified);
 
     /// <inheritdoc cref="BeginTransaction(IsolationLevel)"/>
     public new ValueTask<GraftTransaction> BeginTransactionAsync(CancellationToken cancellationToken = default) =>
         BeginTransactionAsync(IsolationLevel.Unspecified, cancellationToken);
 
     /// <summary>Begins a transaction. Nothing is sent to the cluster until its first command.</summary>
-    /// <param name="isolationLevel">The minimum isolation level. Transactions are always serializable.</param>
+    /// <param name="isolationLevel">
+    /// The minimum isolation level. Transactions are always serializable, and normally take the write lock.
+    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> only if the first command writes.
+    /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public new ValueTask<GraftTransaction> BeginTransactionAsync(
@@ -113,7 +119,7 @@ public sealed partial class GraftConnection
         if (
             transaction is not null
             && _session is { IsInTransaction: false }
-            && statements is not [{ Text.Kind: StatementKind.Begin }, ..]
+            && statements is not [{ Text.Info.Kind: StatementKind.Begin }, ..]
         )
         {
             throw GraftTransaction.Completed();
@@ -183,7 +189,14 @@ public sealed partial class GraftConnection
             throw new ArgumentException($"The IsolationLevel '{level}' is not supported.", nameof(level));
         }
 
-        session.Begin();
+        session.Begin(
+            level switch
+            {
+                IsolationLevel.Snapshot => TransactionMode.Concurrent,
+                IsolationLevel.ReadUncommitted => TransactionMode.Deferred,
+                _ => TransactionMode.Immediate,
+            }
+        );
         return _transaction = new GraftTransaction(this);
     }
 

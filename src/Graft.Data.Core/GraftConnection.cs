@@ -3,6 +3,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Graft.Client;
+using ConnectionMemory = Graft.Sqlite.ConnectionMemory;
 
 namespace Graft.Data;
 

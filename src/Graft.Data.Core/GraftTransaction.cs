@@ -5,12 +5,12 @@ using Graft.Client;
 namespace Graft.Data;
 
 /// <summary>
-/// A transaction with optimistic concurrency control. It sees a snapshot of the database as of its first command, plus
-/// its own changes, and never blocks other clients.
+/// A transaction. It sees a snapshot of the database as of its first command, plus its own changes. By default, that
+/// command waits for the cluster's write lock.
 /// </summary>
 /// <remarks>
-/// <see cref="Commit"/> fails with <c>SqliteExtendedErrorCode</c> 517 if other writes have changed the results that the
-/// transaction received. In that case nothing is applied; retry the transaction from the start.
+/// Without the lock, <see cref="Commit"/> fails with <c>SqliteExtendedErrorCode</c> 517 if other writes have changed
+/// the results that the transaction received. In that case nothing is applied; retry the transaction from the start.
 /// </remarks>
 public sealed class GraftTransaction : DbTransaction
 {

@@ -318,7 +318,18 @@ internal static class Repository
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],
-        ["Graft.Sql"] = ["Values", "Syntax", "TimeZones", "Accounts", "Results", "Commands", "Calls", "Changes"],
+        ["Graft.Sql"] =
+        [
+            "Values",
+            "Syntax",
+            "TimeZones",
+            "Accounts",
+            "Results",
+            "Commands",
+            "Calls",
+            "Connections",
+            "Changes",
+        ],
         ["Graft.Sqlite"] =
         [
             "Files",

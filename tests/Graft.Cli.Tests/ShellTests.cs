@@ -20,9 +20,9 @@ public sealed class ShellTests
     [InlineData("CREATE TABLE trigger(x); x", "CREATE TABLE trigger(x);")]
     public void A_statement_ends_where_SQLite_ends_it(string text, string expected)
     {
-        Assert.True(SqlScript.TryTake(text, out string statement, out string rest));
-        Assert.Equal(expected, statement);
-        Assert.Equal(text, statement + rest);
+        List<string> statements = SqlScript.TakeComplete(text, out string rest);
+        Assert.Equal(expected, statements[0]);
+        Assert.Equal(text, string.Concat(statements) + rest);
     }
 
     /// <summary>A statement that scans a whole table may take longer than other writes.</summary>
@@ -42,7 +42,7 @@ public sealed class ShellTests
     [InlineData("PRAGMA foreign_key_check", null)]
     [InlineData("SELECT 'PRAGMA foreign_keys=OFF'", null)]
     public void Foreign_key_pragmas_are_detected(string sql, bool? expected) =>
-        Assert.Equal(expected, SqlScript.SwitchesForeignKeys(sql));
+        Assert.Equal(expected, StatementInfo.Of(sql).ForeignKeys);
 
     [Theory]
     [InlineData("SELECT 1")]
@@ -54,7 +54,7 @@ public sealed class ShellTests
     [InlineData("")]
     public void An_incomplete_statement_waits_for_more_input(string text)
     {
-        Assert.False(SqlScript.TryTake(text, out _, out string rest));
+        Assert.Empty(SqlScript.TakeComplete(text, out string rest));
         Assert.Equal(text, rest);
     }
 
@@ -91,7 +91,7 @@ public sealed class ShellTests
     [InlineData("WITH a(x) AS (SELECT 1) UPDATE t SET x = (SELECT x FROM a)", true)]
     [InlineData("WITH a AS (SELECT 1) DELETE FROM t WHERE x IN a", true)]
     public void Writes_after_a_WITH_clause_are_detected(string sql, bool expected) =>
-        Assert.Equal(expected, SqlScript.WritesAfterWith(sql));
+        Assert.Equal(expected, StatementInfo.Of(sql).Writes);
 
     [Theory]
     [InlineData("DELETE FROM users;", true)]

@@ -104,8 +104,8 @@ public sealed class PagedResultTests(SharedServer server)
     public async Task A_write_is_not_retryable_if_only_the_rest_of_its_result_is_lost()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        var stream = new SqlStream(LongWrite.ReadCommittedAsync(LosingAsync(), cancellation), default);
-        AnswerPart part = await AnswerPart.TakeAsync([], stream);
+        SqlResponse part = await SqlResponse.ReadAsync(new SqlStream(LosingAsync(), default), cancellation);
+        part.Rest!.IsCommitted = true;
 
         Exception lost = await Assert.ThrowsAsync<UnknownOutcomeException>(() => part.Rest!.TakeAsync(cancellation));
 

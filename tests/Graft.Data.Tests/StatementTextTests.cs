@@ -18,7 +18,7 @@ public sealed class StatementTextTests
     [InlineData("BEGIN IMMEDIATE TRANSACTION", "Begin")]
     [InlineData("END", "Commit")]
     [InlineData("ROLLBACK TRANSACTION", "Rollback")]
-    [InlineData("ROLLBACK TO SAVEPOINT a", "Write")]
+    [InlineData("ROLLBACK TO SAVEPOINT a", "RollbackTo")]
     [InlineData("SELECT ';'; INSERT INTO t VALUES (\";\")", "Read Write")]
     [InlineData(
         "CREATE TRIGGER a AFTER INSERT ON t BEGIN DELETE FROM u; SELECT CASE 1 WHEN 1 THEN 2 END; END; SELECT 1",
@@ -30,7 +30,7 @@ public sealed class StatementTextTests
     [InlineData(" ; -- nothing", "")]
     [InlineData("SELECT 'open", "Read")]
     public void Statements_are_split_and_classified(string sql, string kinds) =>
-        Assert.Equal(kinds, string.Join(' ', StatementText.Split(sql).Select(static each => each.Kind)));
+        Assert.Equal(kinds, string.Join(' ', StatementText.Split(sql).Select(static each => each.Info.Kind)));
 
     [Fact]
     public void Statements_that_differ_in_the_names_of_parameters_become_the_same_text()
@@ -54,5 +54,5 @@ public sealed class StatementTextTests
     [InlineData("PRAGMA foreign_keys", null)]
     [InlineData("PRAGMA foreign_key_list(t)", null)]
     public void The_foreign_keys_pragma_is_detected(string sql, bool? areOn) =>
-        Assert.Equal(areOn, Assert.Single(StatementText.Split(sql)).ForeignKeys);
+        Assert.Equal(areOn, Assert.Single(StatementText.Split(sql)).Info.ForeignKeys);
 }

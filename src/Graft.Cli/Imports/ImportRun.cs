@@ -1,5 +1,4 @@
 using System.Globalization;
-using Graft.Client;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -17,6 +16,9 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     private static readonly SqlStatement DeferForeignKeys = new("PRAGMA defer_foreign_keys=ON");
 
     private readonly List<ImportStep> _batch = [];
+    private readonly ClientBackend _backend = new(run, connection.Client) { ResolvesTimeouts = true };
+    private readonly ConnectionMemory _memory = new();
+    private ConnectionStatement? _last;
     private long _size;
 
     /// <summary>The number of steps imported so far, counted from the start of the file.</summary>
@@ -25,7 +27,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     internal int Requests { get; private set; }
 
     /// <summary>The log index of the last request, or zero within the shell's open transaction.</summary>
-    internal ulong Index { get; private set; }
+    internal ulong Index => _backend.Index;
 
     /// <param name="steps">All steps in the file.</param>
     /// <param name="skip">The number of steps that are already in the database.</param>
@@ -42,8 +44,14 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     {
         using var bar = new TransferBar(run, "importing", total, count => Words.Count(count, noun));
         Done = skip;
-        foreach (ImportStep step in steps.Skip((int)Math.Min(skip, int.MaxValue)))
+        foreach (ImportStep step in steps)
         {
+            if (skip-- > 0)
+            {
+                Skip(step);
+                continue;
+            }
+
             if (_batch.Count > 0 && (_size + step.Size > RequestBytesMax || _batch.Count == StepsMax))
             {
                 first = await FlushAsync(first, cancellation);
@@ -66,19 +74,15 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         // later statements.
         SqlStatement?[] wanted = [run.Terminal.Transaction is null ? DeferForeignKeys : null, first];
         SqlStatement[] before = [.. wanted.OfType<SqlStatement>()];
-        var request = new SqlRequest([.. before, .. _batch.Select(static step => step.Statement)])
-        {
-            AllOrNothing = true,
-            AnswerBytesMax = 1 << 20,
-        };
+        SqlStatement[] statements = [.. before, .. _batch.Select(static step => step.Statement)];
         SqlAnswer answer;
         try
         {
-            (answer, Index) = run.Terminal.Transaction is { } transaction
-                ? (await transaction(request.Statements, cancellation), 0)
+            answer = run.Terminal.Transaction is { } transaction
+                ? await transaction(statements, cancellation)
                 : await connection.CallAsync(
                     CallKind.Write,
-                    (client, cancel) => WriteAsync(client, request, cancel),
+                    (_, cancel) => WriteAsync(statements, cancel),
                     cancellation
                 );
         }
@@ -116,51 +120,36 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         return null;
     }
 
-    private async Task<(SqlAnswer Answer, ulong Index)> WriteAsync(
-        GraftClient client,
-        SqlRequest request,
-        CancellationToken cancellation
-    )
+    // A resumed import has the pragmas of the skipped statements, but not their counters and temporary objects.
+    private void Skip(ImportStep step)
     {
-        (SqlAnswer answer, ulong index) = await WriteAsync(client, SqlWire.Encode(request), default, cancellation);
-        if (!LongRequests.ExceededStepBudget(answer))
+        StatementInfo info = Classify(step.Statement).Info;
+        if (info.CreatesTemporary)
         {
-            return (answer, index);
+            throw Failure.Usage(
+                $"--skip can't skip line {Words.Number(step.Line)}, which creates a temporary object that later "
+                    + "statements may need; remove the imported statements from the file instead"
+            );
         }
 
-        byte[] larger = SqlWire.Encode(request with { StepBudget = SqlRequest.StepBudgetMax });
-        return await WriteAsync(client, larger, run.LongTimeout, cancellation);
+        _memory.Pragmas = ConnectionPragmas.Apply(_memory.Pragmas, info, isInTransaction: false);
+        _memory.LostCounters = CounterFunctions.All;
     }
 
-    // After a timeout, query the outcome of the write, and resend only a write that was never applied.
-    private async Task<(SqlAnswer Answer, ulong Index)> WriteAsync(
-        GraftClient client,
-        ReadOnlyMemory<byte> command,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
+    // All rows of a file share one statement text.
+    private ConnectionStatement Classify(SqlStatement statement) =>
+        _last =
+            _last?.Statement.Sql == statement.Sql
+                ? _last with
+                {
+                    Statement = statement,
+                }
+                : ConnectionStatement.Of(statement);
+
+    private async Task<SqlAnswer> WriteAsync(SqlStatement[] statements, CancellationToken cancellation)
     {
-        while (true)
-        {
-            try
-            {
-                WriteResult result = await client.SendAsync(command, timeout, cancellation);
-                return (SqlWire.DecodeAnswer(result.Answer), result.Index.Value);
-            }
-            catch (UnknownOutcomeException unknown) when (unknown.Write.Session != 0 && !unknown.IsAnswerLost)
-            {
-                run.Inform("a request timed out; checking whether it was applied ...");
-                try
-                {
-                    WriteResult result = await client.ResolveAsync(unknown.Write, default, cancellation);
-                    return (SqlWire.DecodeAnswer(result.Answer), result.Index.Value);
-                }
-                catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
-                {
-                    // The write is fenced and can never be applied, so resending is safe.
-                }
-            }
-        }
+        await using var sql = new SqlConnection(_backend, _memory);
+        return (await sql.ExecuteAsync([.. statements.Select(Classify)], ExecutionOptions.Atomic, cancellation)).First;
     }
 
     private Failure WithProgress(Failure failure)

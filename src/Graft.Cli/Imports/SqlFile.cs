@@ -16,7 +16,8 @@ internal static class SqlFile
     /// </summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
     internal static IEnumerable<ImportStep> ReadSteps(TextSource source) =>
-        ReadAll(source, new DumpCounters()).Where(static step => !IsConnectionScoped(step.Statement.Sql));
+        ReadAll(source, new DumpCounters())
+            .Where(static step => !IsConnectionScoped(StatementInfo.Of(step.Statement.Sql)));
 
     /// <summary>Returns all statements, as rewritten by <see cref="DumpCounters"/>.</summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
@@ -24,25 +25,21 @@ internal static class SqlFile
     {
         using StreamReader text = source.OpenSql();
         string rest = "";
-        int at = 0;
         long line = 1;
         while (true)
         {
             // Read at least as much as is already buffered, because an incomplete statement is rescanned from the
             // beginning.
-            char[] buffer = new char[Math.Max(ReadCharacters, rest.Length - at)];
+            char[] buffer = new char[Math.Max(ReadCharacters, rest.Length)];
             int count = text.ReadBlock(buffer);
-            rest = string.Concat(rest.AsSpan(at), buffer.AsSpan(0, count));
-            at = 0;
+            rest = string.Concat(rest, buffer.AsSpan(0, count));
             if (count == 0)
             {
                 break;
             }
 
-            while (SqlScript.EndOfStatement(rest, at) is var end && end >= 0)
+            foreach (string statement in SqlScript.TakeComplete(rest, out rest))
             {
-                string statement = rest[at..end];
-                at = end;
                 if (Read(statement, counters, ref line) is { } step)
                 {
                     yield return step;
@@ -79,11 +76,7 @@ internal static class SqlFile
     }
 
     /// <summary>Whether a statement begins or commits a transaction, or is a <c>foreign_keys</c> pragma.</summary>
-    internal static bool IsConnectionScoped(string statement) =>
-        SqlScript.FirstWord(statement) switch
-        {
-            "BEGIN" or "COMMIT" or "END" => true,
-            "PRAGMA" => statement.Contains("foreign_keys", StringComparison.OrdinalIgnoreCase),
-            _ => false,
-        };
+    internal static bool IsConnectionScoped(StatementInfo statement) =>
+        statement.Kind is StatementKind.Begin or StatementKind.Commit
+        || ConnectionPragmas.FlagOf(statement) is PragmaFlags.ForeignKeysOff or PragmaFlags.DeferForeignKeys;
 }

@@ -5,8 +5,8 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>
-/// A SQL file that disables foreign keys, as migrations do before rebuilding a table, or that contains <c>ROLLBACK</c>.
-/// Both affect only one request, so the file is sent as a single atomic request.
+/// A SQL file that disables foreign keys, as migrations do before rebuilding a table, or that contains <c>ROLLBACK</c>,
+/// a savepoint or a temporary object. Such a file can't be resumed after a failure, so it is applied atomically.
 /// </summary>
 /// <param name="Steps">The statements. For a large file, only the first ones.</param>
 /// <param name="Bytes">The total size of all statements.</param>
@@ -28,6 +28,10 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// <summary>Whether the file runs with foreign keys off although the file itself doesn't turn them off.</summary>
     internal bool SkipsForeignKeys => Prefix.Length > 0;
 
+    private bool NeedsConnection { get; init; }
+
+    private bool HasTemporary { get; init; }
+
     /// <summary>SQL to send before the file's own statements.</summary>
     private string Prefix { get; init; } = "";
 
@@ -39,10 +43,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// The number of statements that can be sent in batches (<see cref="SqlFile.ReadSteps"/>).
     /// </param>
     /// <param name="inform">Receives a note about statements that are skipped.</param>
-    /// <returns>
-    /// Null if the file can be sent in batches, which requires no <c>ROLLBACK</c> and no statements other than pragmas
-    /// after foreign keys are disabled.
-    /// </returns>
+    /// <returns>Null if the file can be sent in batches.</returns>
     /// <exception cref="FormatException">
     /// The file is empty or truncated, or contains a NUL byte, at which SQLite would stop reading.
     /// </exception>
@@ -56,21 +57,26 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         bool removesRows = false;
         bool isOpen = false;
         bool isD1Export = false;
+        bool needsConnection = false;
+        bool hasTemporary = false;
         var counters = new DumpCounters();
         foreach (ImportStep step in SqlFile.ReadAll(source, counters))
         {
             string sql = step.Statement.Sql;
-            string word = SqlScript.FirstWord(sql);
-            isOpen = word == "BEGIN" || (isOpen && word is not ("COMMIT" or "END" or "ROLLBACK"));
+            var info = StatementInfo.Of(sql);
+            string word = info.Keyword;
+            isOpen = word == "BEGIN" || (isOpen && info.Kind is not (StatementKind.Commit or StatementKind.Rollback));
+            needsConnection |= ClientBackend.NeedsConnection(info);
+            hasTemporary |= info.CreatesTemporary;
 
             // A dump of a corrupt database ends with ROLLBACK. If such a dump were sent in batches, the earlier batches
             // would already be committed.
             isUnit |= (isOff && word != "PRAGMA") || word == "ROLLBACK";
-            isOff |= SqlScript.SwitchesForeignKeys(sql) == false;
+            isOff |= info.ForeignKeys == false;
             removesRows |= word is "DROP" or "ALTER" or "DELETE" or "UPDATE" or "REPLACE" or "WITH" or "ROLLBACK";
             isD1Export = bytes == 0 ? sql == D1Head : isD1Export && IsPartOfExport(word, sql);
             bytes += step.Size;
-            total += SqlFile.IsConnectionScoped(sql) ? 0 : 1;
+            total += SqlFile.IsConnectionScoped(info) ? 0 : 1;
 
             // A large file is uploaded whole, so the remaining statements don't need to be kept.
             if (bytes <= RequestBytesMax)
@@ -100,7 +106,13 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             return new SqlUnit(steps, bytes, RemovesRows: false) { Prefix = KeysOff };
         }
 
-        return isUnit ? new SqlUnit(steps, bytes, removesRows) : null;
+        return isUnit || hasTemporary || needsConnection
+            ? new SqlUnit(steps, bytes, removesRows || needsConnection)
+            {
+                NeedsConnection = needsConnection,
+                HasTemporary = hasTemporary,
+            }
+            : null;
     }
 
     // A migration may begin like an export, but relies on foreign key actions when it changes or replaces rows.
@@ -139,6 +151,19 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         CancellationToken cancellation
     )
     {
+        if (NeedsConnection)
+        {
+            ImportStep[] all = [.. SqlFile.ReadAll(source, new DumpCounters())];
+            (SqlAnswer answer, ulong index) = await ClientBackend.RunScriptAsync(
+                run,
+                connection,
+                all.Select(static step => step.Statement),
+                cancellation
+            );
+            ThrowIfFailed(answer, all);
+            return index;
+        }
+
         if (Bytes > RequestBytesMax)
         {
             using var scratch = new ScratchDirectory();
@@ -159,26 +184,26 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
         {
             AllOrNothing = true,
             AnswerBytesMax = 1 << 20,
+            Connection = HasTemporary ? new ConnectionState { Future = ConnectionFuture.Ends } : null,
         };
         WriteResult written = await connection.CallAsync(
             CallKind.Write,
             async (client, cancel) => await client.SendAsync(request, run.LongTimeout, run.LongTimeout, cancel),
             cancellation
         );
-        return SqlWire.DecodeAnswer(written.Answer).FirstFailure is not { } failure
-            ? written.Index.Value
-            : throw new FailureException(
-                new Failure(
-                    FailureCode.Sql,
-                    (
-                        failure.Item >= 0 && failure.Item < Steps.Count
-                            ? $"line {Words.Number(Steps[failure.Item].Line)}: "
-                            : ""
-                    ) + $"{failure.Message}"
-                )
-                {
-                    Outcome = Outcome.NotApplied,
-                }
+        ThrowIfFailed(SqlWire.DecodeAnswer(written.Answer), Steps);
+        return written.Index.Value;
+    }
+
+    private static void ThrowIfFailed(SqlAnswer answer, IReadOnlyList<ImportStep> steps)
+    {
+        if (answer.FirstFailure is { } failure)
+        {
+            bool hasLine = failure.Item >= 0 && failure.Item < steps.Count;
+            string where = hasLine ? $"line {Words.Number(steps[failure.Item].Line)}: " : "";
+            throw new FailureException(
+                new Failure(FailureCode.Sql, where + failure.Message) { Outcome = Outcome.NotApplied }
             );
+        }
     }
 }

@@ -66,7 +66,14 @@ internal sealed partial class ShellSession
                     await _run.RunOtherAsync(
                         DotCommands.ToGraft(words),
                         output.Writer,
-                        name == ".import" && IsInTransaction ? await JoinTransactionAsync(line, cancellation) : null
+                        name == ".import"
+                        && (
+                            IsInTransaction
+                            || _sql.IsHeld
+                            || (words.Length > 2 && _sql.MayUseTemporary($"INSERT INTO {words[^1]}"))
+                        )
+                            ? ExecuteAtomicAsync
+                            : null
                     )
                 );
                 break;
@@ -120,28 +127,11 @@ internal sealed partial class ShellSession
     private static partial Regex Word();
 
     private async Task PrintSchemaAsync(string sql, CancellationToken cancellation) =>
-        await PrintAsync(await QuerySchemaAsync(sql, cancellation), sql, isWrite: false, cancellation);
-
-    // The result includes the uncommitted changes of the current transaction, if there is one.
-    private async Task<SqlAnswer> QuerySchemaAsync(string sql, CancellationToken cancellation)
-    {
-        if (IsInTransaction && !_transaction.IsOpen && !_transaction.IsLost)
-        {
-            await OpenTransactionAsync(sql, cancellation);
-        }
-
-        return _transaction.IsOpen
-            ? await Connected.CallAsync(
-                CallKind.Read,
-                (_, cancel) => _transaction.ExecuteAsync([new SqlStatement(sql)], cancel),
-                cancellation
-            )
-            : await QueryAsync(sql, cancellation);
-    }
+        await PrintAsync(await QueryAsync(sql, cancellation), sql, isWrite: false, cancellation);
 
     private async Task SchemaAsync(string table, CancellationToken cancellation)
     {
-        SqlAnswer response = await QuerySchemaAsync(DotCommands.Schema(table), cancellation);
+        SqlAnswer response = await QueryAsync(DotCommands.Schema(table), cancellation);
         var text = new StringBuilder();
         foreach (SqlRows rows in response.Results.OfType<SqlRows>())
         {
@@ -166,6 +156,7 @@ internal sealed partial class ShellSession
             );
         }
 
+        bool isTyped = !_sql.IsInScript;
         _scriptDepth++;
         try
         {
@@ -174,6 +165,16 @@ internal sealed partial class ShellSession
                 // Keep carriage returns, which may be part of a value.
                 await ProcessLineAsync(line, null, cancellation);
             }
+
+            if (isTyped)
+            {
+                await _sql.EndScriptAsync(ConnectionFuture.Continues, cancellation);
+            }
+        }
+        catch (FailureException) when (isTyped && _sql.IsHeld)
+        {
+            await RollBackAsync();
+            throw;
         }
         finally
         {

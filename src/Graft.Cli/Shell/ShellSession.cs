@@ -12,16 +12,14 @@ internal sealed partial class ShellSession(
     ShellOutput output
 ) : IAsyncDisposable
 {
-    private const int RowsMax = 100_000;
     private const int ScriptDepthMax = 25;
 
     private static readonly TimeSpan NamesTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly ShellTransaction _transaction = new();
     private readonly List<Connection> _opened = [];
     private readonly DumpCounters _counters = new(needsHead: true);
     private string _pending = "";
-    private bool _areKeysOff;
+    private ShellConnection _sql = new(run, connection, settings);
     private int _scriptDepth;
 
     private Invocation _run = run;
@@ -33,14 +31,17 @@ internal sealed partial class ShellSession(
     internal bool IsPending => !SqlScript.IsEmpty(_pending) || SqlScript.EndsInComment(_pending);
 
     /// <summary>Whether a <c>BEGIN</c> has not yet been committed or rolled back.</summary>
-    internal bool IsInTransaction => _transaction.HasBegun;
+    internal bool IsInTransaction => _sql.IsInTransaction;
+
+    /// <summary>The exit code of the first error that a script has continued after, or zero.</summary>
+    internal int ExitCode { get; private set; }
 
     /// <summary>The current connection, which is the last one made by <c>.open</c>, if any.</summary>
     private Connection Connected => _opened.Count > 0 ? _opened[^1] : connection;
 
     public async ValueTask DisposeAsync()
     {
-        await _transaction.DisposeAsync();
+        await RollBackAsync();
         foreach (Connection opened in _opened)
         {
             await opened.DisposeAsync();
@@ -59,6 +60,7 @@ internal sealed partial class ShellSession(
     /// <exception cref="FailureException">A statement or command failed. The rest of the line is not run.</exception>
     internal async Task ProcessLineAsync(string line, Func<string, bool>? confirm, CancellationToken cancellation)
     {
+        _sql.IsInScript = confirm is null;
         if (!IsPending && line.StartsWith('#'))
         {
             // A comment, as in sqlite3.
@@ -78,9 +80,12 @@ internal sealed partial class ShellSession(
         }
 
         _pending += line + "\n";
-        while (!IsOver && SqlScript.TryTake(_pending, out string statement, out string rest))
+        foreach (
+            string statement in IsOver || !line.Contains(';', StringComparison.Ordinal)
+                ? []
+                : SqlScript.TakeComplete(_pending, out _pending)
+        )
         {
-            _pending = rest;
             try
             {
                 await RunAsync(statement.Trim(), confirm, cancellation);
@@ -118,10 +123,26 @@ internal sealed partial class ShellSession(
 
         if (IsInTransaction)
         {
-            await _transaction.DisposeAsync();
+            await RollBackAsync();
             throw new FailureException(
                 new Failure(FailureCode.Sql, "the input ended before COMMIT") { Outcome = Outcome.NotApplied }
             );
+        }
+
+        await _sql.EndScriptAsync(ConnectionFuture.Ends, cancellation);
+    }
+
+    /// <summary>Runs part of a script. With <c>.bail off</c>, an error is reported instead of thrown.</summary>
+    internal async Task TryAsync(Func<Task> action)
+    {
+        try
+        {
+            await action();
+        }
+        catch (FailureException failed) when (!settings.Bails)
+        {
+            ExitCode = ExitCode == 0 ? (int)failed.Failure.Code : ExitCode;
+            await _run.Terminal.ReportFailureAsync(failed.Failure);
         }
     }
 
@@ -189,168 +210,65 @@ internal sealed partial class ShellSession(
             return;
         }
 
-        // On a SQLite connection, PRAGMA foreign_keys stays in effect until changed. Emulate that by applying the
-        // setting to every later request.
-        if (!IsInTransaction && SqlScript.SwitchesForeignKeys(sql) is { } areKeysOn)
+        var statement = ConnectionStatement.Of(Statement(sql));
+        StatementInfo info = statement.Info;
+        bool isBuffered = _sql.TryBuffer(statement);
+        if (!isBuffered || info.Kind == StatementKind.Commit)
         {
-            _areKeysOff = !areKeysOn;
+            await FlushAsync(cancellation);
+        }
+
+        if (isBuffered)
+        {
             return;
         }
 
-        if (IsInTransaction)
+        if (info.Kind == StatementKind.Read && !IsInTransaction && !_sql.IsHeld)
         {
-            await RunWithinAsync(sql, cancellation);
+            await ReadAsync(sql, cancellation);
             return;
         }
 
-        switch (SqlScript.FirstWord(sql))
-        {
-            case "BEGIN":
-                _transaction.Keep(sql);
-                if (confirm is not null)
-                {
-                    // An interactive user expects to see the result of each statement.
-                    await OpenTransactionAsync(sql, cancellation);
-                }
-
-                return;
-            case "SELECT" or "VALUES" or "EXPLAIN":
-                await ReadAsync(sql, cancellation);
-                return;
-            case "WITH" when !SqlScript.WritesAfterWith(sql):
-                await ReadAsync(sql, cancellation);
-                return;
-            case "PRAGMA":
-                // Only SQLite knows whether a pragma writes, so try a read first and fall back to a write.
-                try
-                {
-                    await ReadAsync(sql, cancellation);
-                }
-                catch (FailureException failed) when (failed.Failure.Code == FailureCode.Sql)
-                {
-                    await WriteAsync(sql, cancellation);
-                }
-
-                return;
-            default:
-                await WriteAsync(sql, cancellation);
-                return;
-        }
+        SqlResponse response = await _sql.ExecuteAsync([statement], ExecutionOptions.Atomic, cancellation);
+        await PrintAsync(response.First, sql, info.Writes, cancellation);
     }
 
-    private async Task RunWithinAsync(string sql, CancellationToken cancellation)
+    private Task FlushAsync(CancellationToken cancellation) =>
+        _sql.FlushAsync(
+            (response, sql) => TryAsync(() => PrintAsync(response, sql, isWrite: true, cancellation)),
+            cancellation
+        );
+
+    private async ValueTask RollBackAsync()
     {
-        string word = SqlScript.FirstWord(sql);
-        if (word == "ROLLBACK" && !SqlScript.Words(sql).Contains("TO", StringComparer.OrdinalIgnoreCase))
+        if (_sql.IsHeld)
         {
-            await _transaction.DisposeAsync();
-            return;
+            await _run.Terminal.Error.WriteLineAsync($"warning: {SqlConnection.HeldRolledBack}");
         }
 
-        if (_transaction.IsLost)
-        {
-            if (word is "COMMIT" or "END")
-            {
-                await _transaction.DisposeAsync();
-            }
-
-            throw ShellTransaction.WasRolledBack();
-        }
-
-        if (!_transaction.IsOpen && word is "SELECT" or "VALUES" or "EXPLAIN" or "SAVEPOINT" or "RELEASE" or "ROLLBACK")
-        {
-            await OpenTransactionAsync(sql, cancellation);
-        }
-
-        bool isEnd = word is "COMMIT" or "END";
-        if (_transaction.IsOpen)
-        {
-            await PrintAsync(
-                await Connected.CallAsync(
-                    isEnd ? CallKind.Write : CallKind.Read,
-                    (_, cancel) =>
-                        isEnd ? _transaction.CommitAsync(cancel) : _transaction.ExecuteAsync([Statement(sql)], cancel),
-                    cancellation
-                ),
-                sql,
-                isWrite: !isEnd && word is not ("SELECT" or "VALUES" or "EXPLAIN" or "PRAGMA"),
-                cancellation
-            );
-            if (isEnd)
-            {
-                await _transaction.DisposeAsync();
-            }
-
-            return;
-        }
-
-        _transaction.Keep(sql);
-        if (isEnd)
-        {
-            string whole = _transaction.Text;
-            await _transaction.DisposeAsync();
-            await WriteAsync(whole, cancellation);
-        }
+        await _sql.DisposeAsync();
     }
 
-    // Returns a delegate that lets a dot-command write within the current transaction.
-    private async Task<Func<IReadOnlyList<SqlStatement>, CancellationToken, Task<SqlAnswer>>> JoinTransactionAsync(
-        string command,
+    // Lets a dot-command write on the shell's connection, within its transaction.
+    private async Task<SqlAnswer> ExecuteAtomicAsync(
+        IReadOnlyList<SqlStatement> statements,
         CancellationToken cancellation
     )
     {
-        if (_transaction.IsLost)
-        {
-            throw ShellTransaction.WasRolledBack();
-        }
-
-        if (!_transaction.IsOpen)
-        {
-            await OpenTransactionAsync(command, cancellation);
-        }
-
-        if (!_transaction.IsOpen)
-        {
-            // A member runs an older release without interactive transactions.
-            ThrowIfInTransaction();
-        }
-
-        return (statements, end) =>
-            Connected.CallAsync(CallKind.Read, (_, cancel) => _transaction.ExecuteAtomicAsync(statements, cancel), end);
+        const ExecutionOptions Atomic = ExecutionOptions.Atomic | ExecutionOptions.AtomicInTransaction;
+        await FlushAsync(cancellation);
+        return (await _sql.ExecuteAsync([.. statements.Select(ConnectionStatement.Of)], Atomic, cancellation)).First;
     }
 
-    private async Task OpenTransactionAsync(string sql, CancellationToken cancellation)
-    {
-        SqlAnswer? failed = await Connected.CallAsync(
-            CallKind.Read,
-            (client, cancel) => _transaction.OpenAsync(client, _areKeysOff, Statement, cancel),
-            cancellation
-        );
-        if (failed is not null)
-        {
-            await _transaction.DisposeAsync();
-            await PrintAsync(failed, sql, isWrite: true, cancellation);
-        }
-    }
-
-    private async Task<SqlAnswer> QueryAsync(string sql, CancellationToken cancellation)
-    {
-        byte[] query = SqlWire.Encode(new SqlQuery([Statement(sql)]) { TimeMax = _run.Timeout, RowsMax = RowsMax });
-        return await Connected.CallAsync(
-            CallKind.Read,
-            async (client, cancel) =>
-                StateMachineResponse.OfDatabase(
-                    (await client.QueryAsync(query, settings.Consistency, default, cancel)).Answer
-                ),
-            cancellation
-        );
-    }
+    // The result includes the uncommitted changes of the current transaction, if there is one.
+    private Task<SqlAnswer> QueryAsync(string sql, CancellationToken cancellation) =>
+        ExecuteAtomicAsync([Statement(sql)], cancellation);
 
     private SqlStatement Statement(string sql) => new(sql, [.. settings.Parameters.Values]);
 
     private async Task ReadAsync(string sql, CancellationToken cancellation)
     {
-        if (settings.ShowsPlan && SqlScript.FirstWord(sql) is not ("EXPLAIN" or "PRAGMA"))
+        if (settings.ShowsPlan && SqlScript.FirstWord(sql) != "EXPLAIN")
         {
             await ExplainAsync(sql, cancellation);
         }
@@ -372,38 +290,30 @@ internal sealed partial class ShellSession(
     // The result is too large to buffer, so print rows as they arrive.
     private async Task ExportAsync(string sql, CancellationToken cancellation)
     {
-        var query = new SqlQuery([Statement(sql)])
-        {
-            TimeMax = _run.LongTimeout,
-            RowsMax = int.MaxValue,
-            AnswerBytesMax = int.MaxValue,
-        };
-        SqlStream stream = await Connected.CallAsync(
-            CallKind.Read,
-            async (client, cancel) =>
-                await SqlStream.ReadAsync(
-                    (request, consistency, end) => client.QueryAsync(request, consistency, default, end),
-                    query,
-                    settings.Consistency,
-                    cancel
-                ),
+        SqlResponse response = await _sql.ExecuteAsync(
+            [ConnectionStatement.Of(Statement(sql))],
+            ExecutionOptions.Streamed,
             cancellation
         );
-        await using IAsyncEnumerator<SqlAnswer> chunks = stream.Pieces.GetAsyncEnumerator(cancellation);
+        await using RemainingChunks? rest = response.Rest;
         bool hasHeader = settings.HasHeaders;
-        while (await Connected.CallAsync(CallKind.Read, async (_, _) => await chunks.MoveNextAsync(), cancellation))
+        for (SqlAnswer? chunk = response.First; chunk is not null; )
         {
-            foreach (SqlRows rows in chunks.Current.Results.OfType<SqlRows>())
+            foreach (SqlRows rows in chunk.Results.OfType<SqlRows>())
             {
                 string text = RowsText.Csv(_run.Shape.Pick(rows), hasHeader, settings.Mode == ShellMode.Sheet);
                 await (settings.Mode == ShellMode.Sheet ? output.WriteSheetAsync(text) : output.WriteAsync(text));
                 hasHeader = false;
             }
 
-            if (chunks.Current.FirstFailure is { } failure)
+            if (chunk.FirstFailure is { } failure)
             {
                 throw new FailureException(FailureMap.OfSql(failure, sql, Outcome.None));
             }
+
+            chunk = rest is null
+                ? null
+                : await Connected.CallAsync(CallKind.Read, (_, cancel) => rest.TakeAsync(cancel), cancellation);
         }
     }
 
@@ -455,44 +365,38 @@ internal sealed partial class ShellSession(
         }
 
         _opened.Add(opened);
-        _run = targetRun;
+        (_run, _sql) = (targetRun, new ShellConnection(targetRun, opened, settings));
         _run.Inform($"connected to {_run.Seeds}");
     }
 
     private void ThrowIfInTransaction()
     {
-        if (IsInTransaction)
+        if (IsInTransaction || _sql.IsHeld)
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, "this command can't run inside a transaction")
                 {
-                    Facts = ["end the transaction with COMMIT or ROLLBACK first"],
+                    Facts =
+                    [
+                        IsInTransaction
+                            ? "end the transaction with COMMIT or ROLLBACK first"
+                            : "drop the large temporary tables first",
+                    ],
                 }
             );
         }
-    }
-
-    private async Task WriteAsync(string sql, CancellationToken cancellation)
-    {
-        sql = _areKeysOff ? $"PRAGMA foreign_keys=OFF; {sql}" : sql;
-        var request = new SqlRequest([Statement(sql)]) { AllOrNothing = true };
-        TimeSpan timeout = LongRequests.ScansWholeTable(sql) ? _run.LongTimeout : default;
-        SqlAnswer response = await Connected.CallAsync(
-            CallKind.Write,
-            async (client, cancel) =>
-                StateMachineResponse.OfDatabase(
-                    (await client.SendAsync(request, timeout, _run.LongTimeout, cancel)).Answer
-                ),
-            cancellation
-        );
-        await PrintAsync(response, sql, isWrite: true, cancellation);
     }
 
     private async Task PrintAsync(SqlAnswer response, string sql, bool isWrite, CancellationToken cancellation)
     {
         if (response.FirstFailure is { } failure)
         {
-            throw new FailureException(FailureMap.OfSql(failure, sql, isWrite ? Outcome.NotApplied : Outcome.None));
+            // In a transaction, OR FAIL keeps the rows that the statement changed before a constraint failed.
+            bool mayKeepRows =
+                (IsInTransaction || _sql.IsHeld) && ResultCode.Primary(failure.Code) == ResultCode.Constraint;
+            throw new FailureException(
+                FailureMap.OfSql(failure, sql, isWrite && !mayKeepRows ? Outcome.NotApplied : Outcome.None)
+            );
         }
 
         foreach (SqlRows rows in response.Results.OfType<SqlRows>())
@@ -500,11 +404,11 @@ internal sealed partial class ShellSession(
             SqlRows shown = _run.Shape.Pick(rows);
             if (
                 settings.Mode == ShellMode.Insert
-                && (!isWrite || _transaction.IsOpen)
+                && (!isWrite || IsInTransaction)
                 && ShellText.SourceTable(shown) is { } table
             )
             {
-                SqlAnswer columns = await QuerySchemaAsync(TableColumn.Query(table), cancellation);
+                SqlAnswer columns = await QueryAsync(TableColumn.Query(table), cancellation);
                 shown = ShellText.WithoutGenerated(shown, TableColumn.ReadAll(columns));
             }
 

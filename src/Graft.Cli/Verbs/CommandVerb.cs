@@ -75,6 +75,11 @@ internal static class CommandVerb
                 && StateMachineResponse.OfProgram(written.Answer) is null
                 && KeptRows.HasConflict(SqlWire.DecodeAnswer(written.Answer))
                 && await KeptRows.MayUseFailAsync(connection, statement.Sql, cancellation);
+            if (isAtomic && NeedsConnection(statement, written))
+            {
+                return await RunScriptAsync(run, connection, statement.Split(), cancellation);
+            }
+
             return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
             {
                 string sql = failure.Item >= 0 ? statements[failure.Item].Sql : "";
@@ -109,19 +114,44 @@ internal static class CommandVerb
         );
     }
 
-    private static async Task<int> PrintAsync(
+    // Only the response shows that the input is SQL, and not a command for an external program.
+    private static bool NeedsConnection(SqlStatement script, WriteResult written) =>
+        StateMachineResponse.OfProgram(written.Answer) is null
+        && SqlWire.DecodeAnswer(written.Answer).FirstFailure is { Code: ResultCode.Authorization }
+        && script.Split().Any(static each => ClientBackend.NeedsConnection(StatementInfo.Of(each.Sql)));
+
+    private static async Task<int> RunScriptAsync(
+        Invocation run,
+        Connection connection,
+        IReadOnlyList<SqlStatement> script,
+        CancellationToken cancellation
+    )
+    {
+        (SqlAnswer response, ulong index) = await ClientBackend.RunScriptAsync(run, connection, script, cancellation);
+        return await PrintAsync(run, response, index, connection.Elapsed, (_, failure) =>
+            FailureMap.OfSql(failure, failure.Item >= 0 ? script[failure.Item].Sql : "", Outcome.NotApplied)
+        );
+    }
+
+    private static Task<int> PrintAsync(
         Invocation run,
         WriteResult written,
         TimeSpan elapsed,
         Func<SqlAnswer, SqlFailure, Failure> describe
+    ) =>
+        StateMachineResponse.OfProgram(written.Answer) is { } output
+            ? StateMachineResponse.PrintAsync(run, output, written.Index.Value)
+            : PrintAsync(run, SqlWire.DecodeAnswer(written.Answer), written.Index.Value, elapsed, describe);
+
+    private static async Task<int> PrintAsync(
+        Invocation run,
+        SqlAnswer response,
+        ulong index,
+        TimeSpan elapsed,
+        Func<SqlAnswer, SqlFailure, Failure> describe
     )
     {
-        if (StateMachineResponse.OfProgram(written.Answer) is { } output)
-        {
-            return await StateMachineResponse.PrintAsync(run, output, written.Index.Value);
-        }
-
-        SqlAnswer response = run.Shape.Pick(SqlWire.DecodeAnswer(written.Answer));
+        response = run.Shape.Pick(response);
         if (response.FirstFailure is { } failure)
         {
             Failure error = describe(response, failure);
@@ -134,14 +164,14 @@ internal static class CommandVerb
         {
             await run.Terminal.Data.WriteAsync(AnswerText.Json("CommandResult", response, json =>
                 {
-                    json.WriteNumber("index", written.Index.Value);
+                    json.WriteNumber("index", index);
                     json.WriteNumber("ms", Math.Round(elapsed.TotalMilliseconds, 1));
                 }));
             return 0;
         }
 
         string rows = AnswerText.Rows(response, run.Shape);
-        string summary = Summarize(response, written.Index.Value, elapsed);
+        string summary = Summarize(response, index, elapsed);
         if (rows.Length > 0)
         {
             await run.Terminal.Data.WriteAsync(rows);

@@ -27,9 +27,9 @@ internal static class SqlVerb
             Examples = ["graft sql", "graft sql < script.sql", "graft sql --mode json \"SELECT * FROM users\""],
             Remarks =
             [
-                "The shell can read and write. Transactions (BEGIN ... COMMIT) are optimistic and",
-                "never block other clients. If another client changes data that the transaction",
-                "has read, COMMIT fails and you must retry the transaction. Type .help to list",
+                "The shell can read and write, and behaves like one SQLite connection. A",
+                "transaction that starts with BEGIN IMMEDIATE or with a write takes the write",
+                "lock. Without the lock, COMMIT can fail with a conflict. Type .help to list",
                 "the dot commands. A script stops at the first error.",
             ],
         };
@@ -48,12 +48,12 @@ internal static class SqlVerb
             {
                 await session.ProcessLineAsync(typed, null, cancellation);
                 await session.EndAsync(cancellation);
-                return 0;
+                return session.ExitCode;
             }
 
             return run.Terminal.IsInputTerminal
                 ? await new InteractiveShell(run, session).RunAsync(cancellation)
-                : await RunScriptAsync(run, session, settings, cancellation);
+                : await RunScriptAsync(run, session, cancellation);
         });
     }
 
@@ -70,33 +70,14 @@ internal static class SqlVerb
         : Enum.TryParse(typed, ignoreCase: true, out ShellMode mode) && typed.All(char.IsAsciiLetter) ? mode
         : throw Failure.Usage($"--mode: unknown mode '{typed}'");
 
-    private static async Task<int> RunScriptAsync(
-        Invocation run,
-        ShellSession session,
-        ShellSettings settings,
-        CancellationToken cancellation
-    )
+    private static async Task<int> RunScriptAsync(Invocation run, ShellSession session, CancellationToken cancellation)
     {
-        int code = 0;
         while (!session.IsOver && await run.Terminal.In.ReadLineAsync(cancellation) is { } line)
         {
-            await TryAsync(() => session.ProcessLineAsync(line, null, cancellation));
+            await session.TryAsync(() => session.ProcessLineAsync(line, null, cancellation));
         }
 
-        await TryAsync(() => session.EndAsync(cancellation));
-        return code;
-
-        async Task TryAsync(Func<Task> action)
-        {
-            try
-            {
-                await action();
-            }
-            catch (FailureException failed) when (!settings.Bails)
-            {
-                code = code == 0 ? (int)failed.Failure.Code : code;
-                await run.Terminal.ReportFailureAsync(failed.Failure);
-            }
-        }
+        await session.TryAsync(() => session.EndAsync(cancellation));
+        return session.ExitCode;
     }
 }

@@ -3,52 +3,46 @@ using Graft.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>The state of an open connection: the transaction and the emulated SQLite connection state.</summary>
-/// <param name="cluster">The client.</param>
-/// <param name="memory">The state carried over from when the connection was last open.</param>
-internal sealed partial class Session(Cluster cluster, ConnectionMemory memory)
+/// <summary>
+/// Adapts a <see cref="SqlConnection"/> to ADO.NET: commands are atomic, errors are exceptions, and a transaction whose
+/// commit has failed lasts until the application ends it.
+/// </summary>
+#pragma warning disable CA1001 // AbandonAsync disposes the connection.
+internal sealed class Session
+#pragma warning restore CA1001
 {
-    private const int Error = 1;
-    private const int ReadOnly = 8;
-    private const int Interrupted = 9;
-    private const int TooBig = 18;
+    private static readonly ConnectionStatement[] Commit = [ConnectionStatement.Of("COMMIT")];
+    private static readonly ConnectionStatement[] Rollback = [ConnectionStatement.Of("ROLLBACK")];
 
-    // A call can carry 16 MiB. Leave some of that for headers.
-    internal const int ReadBytesMax = (16 << 20) - (64 << 10);
-    private const int WriteBytesMax = 1 << 20;
+    private readonly Cluster _cluster;
+    private readonly ClusterBackend _backend;
+    private readonly SqlConnection _connection;
+    private GraftException? _failedCommit;
 
-    // The timeout for notifying the node of a rollback. An unreachable node rolls back automatically.
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
+    /// <summary>Opens a session.</summary>
+    /// <param name="cluster">The client.</param>
+    /// <param name="memory">
+    /// The state from when the connection was last open. Dapper and Entity Framework open and close the connection for
+    /// each command, and Microsoft's provider likewise keeps the state of a pooled connection.
+    /// </param>
+    internal Session(Cluster cluster, ConnectionMemory memory)
+    {
+        if (!cluster.Settings.Pooling || memory.IsTemporaryLost)
+        {
+            (memory.State, memory.IsTemporaryLost) = (memory.State with { Temporary = null, Pragmas = default }, false);
+        }
 
-    private bool? _foreignKeys = cluster.Settings.ForeignKeys;
-    private SqlTransaction? _transaction;
-    private GraftException? _failure;
-    private bool _hasChanged;
-    private bool _hasInserted;
-    private bool _isStateStale;
-    private long? _totalBefore;
-    private TimeSpan _timeout = GraftClient.TimeoutMax;
-    private bool _sendsRowId;
+        memory.Pragmas &= ~PragmaFlags.ForeignKeysOff;
+        memory.Pragmas |= cluster.Settings.ForeignKeys == false ? PragmaFlags.ForeignKeysOff : PragmaFlags.None;
+        (_cluster, _backend) = (cluster, new ClusterBackend(cluster));
+        _connection = new SqlConnection(_backend, memory);
+    }
 
     /// <summary>
     /// Whether a transaction has begun and the user has not ended it yet. The node may already have lost the
     /// transaction.
     /// </summary>
-    internal bool IsInTransaction { get; private set; }
-
-    private SqlTransactionOptions Options =>
-        new()
-        {
-            ForeignKeysOff = _foreignKeys == false,
-
-            // The transaction begins in the same call as its first statement.
-            IsDeferred = true,
-
-            // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction for
-            // this long.
-            IdleMax = TimeSpan.FromMinutes(2),
-            StepBudget = SqlRequest.StepBudgetMax,
-        };
+    internal bool IsInTransaction => _connection.IsInTransaction || _failedCommit is not null;
 
     /// <summary>Converts a command timeout to a call timeout.</summary>
     /// <param name="seconds">The command timeout, or zero for no limit.</param>
@@ -73,78 +67,163 @@ internal sealed partial class Session(Cluster cluster, ConnectionMemory memory)
     )
     {
         cancellation.ThrowIfCancellationRequested();
-        _timeout = timeout;
-        if (!IsInTransaction && IsWholeTransaction(statements))
+        _backend.Timeout = timeout;
+        BoundStatement[] bound = [.. statements];
+        ConnectionStatement[] all = [.. statements.Select(static each => each.ForConnection())];
+        ThrowIfNoRowId(all);
+        ExecutionOptions options =
+            ExecutionOptions.Atomic | ExecutionOptions.Streamed | (isAtomic ? ExecutionOptions.AtomicInTransaction : 0);
+        bool wasInTransaction = IsInTransaction;
+        if (!wasInTransaction && SqlConnection.IsWholeTransaction(all))
         {
-            try
+            SqlResponse whole = await _connection.ExecuteWholeAsync(all, options, cancellation);
+            if (whole.Failure is not { Item: >= 0 })
             {
-                // A single request is atomic, which is all that the enclosing BEGIN and COMMIT require.
-                return
-                [
-                    Done(statements[0]),
-                    await RunAsync([.. statements.Skip(1).SkipLast(1)], isAtomic, timeout, cancellation),
-                    Done(statements[^1]),
-                ];
+                return [Done(bound[0]), await CheckAsync(bound[1..^1], whole), Done(bound[^1])];
             }
-            catch (GraftSqlException failed) when (failed.StatementIndex is not null)
-            {
-                // The request had no effect. SQLite would leave the transaction open, with the statements before the
-                // error applied, so run the statements again in an interactive transaction.
-            }
+
+            // SQLite would leave the transaction open, with the statements before the error applied.
+            await whole.DiscardAsync();
         }
 
-        bool wasInTransaction = IsInTransaction;
         try
         {
-            return await RunPartsAsync(statements, isAtomic, timeout, cancellation);
+            return await RunPartsAsync(bound, all, options, cancellation);
         }
         catch (Exception failed)
-            when (!wasInTransaction && IsInTransaction && failed is not GraftSqlException { StatementIndex: not null })
+            when (!wasInTransaction
+                && (_connection.IsHeld || failed is not GraftSqlException { StatementIndex: not null })
+            )
         {
             // A retry of the command starts with the same BEGIN, so don't leave the transaction open.
             await AbandonAsync();
             throw;
         }
+        finally
+        {
+            _connection.Memory.Future = ConnectionFuture.Continues;
+        }
+    }
+
+    /// <summary>Begins a transaction. Nothing is sent until its first statement.</summary>
+    /// <exception cref="GraftSqlException">A transaction is already active.</exception>
+    internal void Begin(TransactionMode mode)
+    {
+        ThrowIfCommitFailed();
+        if (_connection.Begin(mode) is { } failure)
+        {
+            throw FailureMap.Of(failure);
+        }
+    }
+
+    /// <summary>Commits the transaction. Cannot be canceled, because the outcome would then be unknown.</summary>
+    /// <remarks>
+    /// Calling this method again after a failure reports the same failure. An unknown outcome is resolved first, so
+    /// that a second failure is not mistaken for proof that nothing was committed.
+    /// </remarks>
+    /// <exception cref="GraftException">The transaction was not committed, or the outcome is unknown.</exception>
+    internal async Task CommitAsync(TimeSpan timeout)
+    {
+        _backend.Timeout = timeout;
+        if (await HasCommittedAsync())
+        {
+            _failedCommit = null;
+            return;
+        }
+
+        ThrowIfCommitFailed();
+        bool wasInTransaction = IsInTransaction;
+        try
+        {
+            await EndAsync(Commit);
+        }
+        catch (GraftException failed) when (wasInTransaction && !IsInTransaction)
+        {
+            _failedCommit = failed;
+            throw;
+        }
+    }
+
+    /// <summary>Rolls back the transaction, even if the node has already lost it.</summary>
+    /// <exception cref="GraftException">
+    /// An earlier commit that reported a failure was in fact applied, or has an unknown outcome.
+    /// </exception>
+    internal async Task RollbackAsync()
+    {
+        if (_failedCommit is null)
+        {
+            await EndAsync(Rollback);
+            return;
+        }
+
+        bool isCommitted = await HasCommittedAsync();
+        _failedCommit = null;
+        if (isCommitted)
+        {
+            throw FailureMap.Of(
+                new SqlFailure(0, ResultCode.Error, "cannot rollback - the transaction has been committed")
+            );
+        }
+    }
+
+    /// <summary>Ends the transaction, if any, without reporting its outcome.</summary>
+    internal async Task AbandonAsync()
+    {
+        _failedCommit = null;
+        await _connection.DisposeAsync();
+    }
+
+    private static AnswerPart Done(BoundStatement statement) =>
+        new([statement], new SqlAnswer([new SqlChange(0, 0, 0)], 0, null));
+
+    private static async Task<AnswerPart> CheckAsync(BoundStatement[] statements, SqlResponse response)
+    {
+        var part = new AnswerPart(statements, response.First, response.Rest);
+        if (response.Failure is { } failure)
+        {
+            await response.DiscardAsync();
+            throw part.ErrorOf(failure);
+        }
+
+        return part;
     }
 
     private async Task<IReadOnlyList<AnswerPart>> RunPartsAsync(
-        IReadOnlyList<BoundStatement> statements,
-        bool isAtomic,
-        TimeSpan timeout,
+        BoundStatement[] bound,
+        ConnectionStatement[] all,
+        ExecutionOptions options,
         CancellationToken cancellation
     )
     {
+        // A command that writes nothing needs no atomicity, so its pragmas can take effect without a request.
+        bool isSplit =
+            !all.Any(static each => each.Info.Writes)
+            && all.Any(static each => ConnectionPragmas.FlagOf(each.Info) != PragmaFlags.None);
+        bool mayHold = !IsInTransaction;
         var parts = new List<AnswerPart>(1);
-        for (int at = 0; at < statements.Count; )
+        for (int at = 0; at < all.Length; )
         {
-            int end = at;
-            while (end < statements.Count && !IsControl(statements[end]))
+            int end = at + (isSplit ? 1 : SqlConnection.CountJoined(all, at));
+            _connection.Memory.Future =
+                mayHold && end < all.Length ? ConnectionFuture.NeedsTemporary : ConnectionFuture.Continues;
+            StatementKind kind = all[at].Info.Kind;
+            if (kind is StatementKind.Commit or StatementKind.Rollback)
             {
-                end++;
-            }
-
-            if (end > at)
-            {
-                parts.Add(
-                    await RunAsync(
-                        end - at == statements.Count ? statements : [.. statements.Take(end).Skip(at)],
-                        isAtomic,
-                        timeout,
-                        cancellation
-                    )
-                );
+                await (kind == StatementKind.Commit ? CommitAsync(_backend.Timeout) : RollbackAsync());
+                parts.Add(Done(bound[at]));
             }
             else
             {
-                await ControlAsync(statements[at].Text.Kind, timeout);
-                parts.Add(Done(statements[at]));
-                end++;
+                ThrowIfCommitFailed();
+                CancellationToken token = kind == StatementKind.Release ? CancellationToken.None : cancellation;
+                parts.Add(
+                    await CheckAsync(bound[at..end], await _connection.ExecuteAsync(all[at..end], options, token))
+                );
             }
 
-            if (!IsInTransaction && parts[^1].HasWritten)
+            if (!IsInTransaction && (parts[^1].HasWritten || kind is StatementKind.Commit or StatementKind.Release))
             {
-                // Callers assume that a canceled command had no effect, so ignore cancellation once a write has
-                // committed.
+                // Callers assume that a canceled command had no effect, so ignore cancellation after a commit.
                 cancellation = CancellationToken.None;
             }
 
@@ -154,303 +233,41 @@ internal sealed partial class Session(Cluster cluster, ConnectionMemory memory)
         return parts;
     }
 
-    private async Task ControlAsync(StatementKind kind, TimeSpan timeout)
+    private async Task EndAsync(ConnectionStatement[] end)
     {
-        switch (kind)
+        if ((await _connection.ExecuteAsync(end, ExecutionOptions.None, CancellationToken.None)).Failure is { } failure)
         {
-            case StatementKind.Begin:
-                Begin();
-                break;
-            case StatementKind.Commit:
-                await CommitAsync(timeout);
-                break;
-            default:
-                await RollbackAsync();
-                break;
+            throw TransactionRefusedException.Of(failure);
         }
     }
 
-    private static AnswerPart Done(params IReadOnlyList<BoundStatement> statements) =>
-        new(
-            [.. statements.Select(static each => new SentStatement(each, []))],
-            new SqlAnswer([.. statements.Select(static (_, item) => new SqlChange(item, 0, 0))], 0, null)
-        );
-
-    private static bool IsControl(BoundStatement statement) =>
-        statement.Text.Kind is StatementKind.Begin or StatementKind.Commit or StatementKind.Rollback;
-
-    private static bool IsWholeTransaction(IReadOnlyList<BoundStatement> statements) =>
-        statements.Count > 2
-        && statements[0].Text.Kind == StatementKind.Begin
-        && statements[^1].Text.Kind == StatementKind.Commit
-        && !statements.Skip(1).SkipLast(1).Any(static each => IsControl(each) || each.Text.IsForeignKeys);
-
-    private async Task<AnswerPart> RunAsync(
-        IReadOnlyList<BoundStatement> statements,
-        bool isAtomic,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
+    private void ThrowIfCommitFailed()
     {
-        // PRAGMA foreign_keys is per-connection state. SQLite ignores the pragma within a transaction
-        // (https://sqlite.org/pragma.html#pragma_foreign_keys).
-        if (statements.All(static each => each.Text.ForeignKeys is not null))
+        if (_failedCommit is not null)
         {
-            _foreignKeys = IsInTransaction ? _foreignKeys : statements[^1].Text.ForeignKeys;
-            return Done(statements);
+            throw FailureMap.Of(_failedCommit);
         }
+    }
 
-        // Respond locally only if foreign keys are off. Only the cluster knows whether they are on, because ON has no
-        // effect in a cluster that doesn't enforce them.
-        if (_foreignKeys is false && statements is [{ Text.IsForeignKeys: true } pragma])
+    // With Microsoft's pool, a new connection object often reuses the connection that inserted the row. Here the result
+    // would be a misleading 0.
+    private void ThrowIfNoRowId(ConnectionStatement[] statements)
+    {
+        ConnectionMemory memory = _connection.Memory;
+        bool isKnown = memory.HasInserted && !memory.LostCounters.HasFlag(CounterFunctions.LastRowId);
+        if (!isKnown && CounterCalls.FindUse(statements, CounterFunctions.LastRowId) is not null)
         {
-            SqlValue[] value = [SqlValue.FromInteger(0)];
-            return new AnswerPart(
-                [new SentStatement(pragma, [])],
-                new SqlAnswer([new SqlRows(0, [new SqlColumn("foreign_keys", "", "")], value, 0, 0)], 0, null)
+            throw new InvalidOperationException(
+                "last_insert_rowid() is unavailable, because this GraftConnection has no record of an inserted row. "
+                    + "Use the connection that inserted the row, or use INSERT … RETURNING with the column name."
             );
-        }
-
-        IReadOnlyList<SentStatement> sent = Prepare(statements);
-        if (IsInTransaction)
-        {
-            return Check(await RunWithinAsync(sent, isAtomic, cancellation));
-        }
-
-        if (
-            statements.All(static each =>
-                each is { Text.Kind: StatementKind.Read or StatementKind.Pragma, ExpectedRowCount: null }
-            )
-        )
-        {
-            AnswerPart read = await ReadAsync(sent, timeout, cancellation);
-            bool isWrite =
-                read.First.FirstFailure is { } failure
-                && (
-                    (failure.Code & 0xFF) == ReadOnly
-                    || (
-                        failure.Code != Interrupted
-                        && statements.Any(static each => each.Text.Kind == StatementKind.Pragma)
-                    )
-                );
-            if (!isWrite)
-            {
-                return Check(read);
-            }
-        }
-
-        AnswerPart written = Check(await WriteAsync(sent, timeout, cancellation));
-        _foreignKeys = statements.LastOrDefault(static each => each.Text.ForeignKeys is not null)?.Text.ForeignKeys
-            ?? _foreignKeys;
-        return written;
-    }
-
-    private List<SentStatement> Prepare(IReadOnlyList<BoundStatement> statements)
-    {
-        // The node tracks the changes made by earlier statements of the same request or transaction.
-        bool knowsChanges = IsInTransaction && _hasChanged;
-        bool knowsRow = IsInTransaction && _hasInserted;
-        long? totalBefore = IsInTransaction ? _totalBefore : memory.TotalChanges;
-        var sent = new List<SentStatement>(statements.Count);
-        _sendsRowId = false;
-        foreach (BoundStatement statement in statements)
-        {
-            sent.Add(
-                statement.Text.SessionCalls.Count == 0
-                    ? new SentStatement(statement, [])
-                    : SentStatement.WithValues(statement, value => ValueOf(value, statement.Text.InsertsSeveralRows))
-            );
-            knowsChanges |= statement.Text.ChangesRows;
-            knowsRow |= statement.Text.InsertsRows;
-        }
-
-        return sent;
-
-        string? ValueOf(SessionValue value, bool insertsSeveralRows)
-        {
-            switch (value)
-            {
-                case SessionValue.LastRowId when !knowsRow:
-                    _sendsRowId |= insertsSeveralRows;
-                    string row = SentStatement.Write(memory.LastRowId);
-                    return insertsSeveralRows ? null : row;
-                case SessionValue.Changes when !knowsChanges:
-                    return SentStatement.Write(memory.Changes);
-                case SessionValue.TotalChanges:
-                    string before = SentStatement.Write(
-                        (knowsChanges ? totalBefore : memory.TotalChanges)
-                            ?? throw ConnectionMemory.Lost("total_changes()")
-                    );
-                    return !knowsChanges ? before
-                        : totalBefore == 0 ? null
-                        : $"({before}+total_changes())";
-                default:
-                    return null;
-            }
-        }
-    }
-
-    // Adds a parameter to the first statement. The parameter sets the initial value of last_insert_rowid()
-    // (docs/internals/sqlite.md, D5).
-    private IReadOnlyList<SqlStatement> WithLastRowId(IReadOnlyList<SqlStatement> statements) =>
-        !_sendsRowId
-            ? statements
-            :
-            [
-                statements[0] with
-                {
-                    Parameters =
-                    [
-                        .. statements[0].Parameters,
-                        new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(memory.LastRowId)),
-                    ],
-                },
-                .. statements.Skip(1),
-            ];
-
-    private async Task<AnswerPart> ReadAsync(
-        IReadOnlyList<SentStatement> statements,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
-    {
-        var query = new SqlQuery([.. statements.Select(static each => each.Statement)])
-        {
-            RowsMax = int.MaxValue,
-            AnswerBytesMax = int.MaxValue,
-            TimeMax = timeout < SqlQuery.TimeCeiling ? timeout : SqlQuery.TimeCeiling,
-        };
-        return await AnswerPart.TakeAsync(statements, await cluster.QueryAsync(query, timeout, cancellation));
-    }
-
-    private async Task<AnswerPart> WriteAsync(
-        IReadOnlyList<SentStatement> statements,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
-    {
-        // The foreign_keys pragma applies to the rest of the request. Omit the pragma for VACUUM, which must be the
-        // only statement in a request.
-        bool isAlone = statements is [{ Bound.Text.Kind: StatementKind.Vacuum }];
-        SqlStatement[] switches =
-            _foreignKeys is { } areOn && !isAlone
-                ? [new SqlStatement($"PRAGMA foreign_keys={(areOn ? "ON" : "OFF")}")]
-                : [];
-        var request = new SqlRequest(WithLastRowId([.. switches, .. statements.Select(static each => each.Statement)]))
-        {
-            AllOrNothing = true,
-            AnswerBytesMax = WriteBytesMax,
-        };
-        SqlAnswer response = await cluster.WriteAsync(request, timeout, cancellation);
-        if (response.Refusal is { Code: Interrupted })
-        {
-            // The request exceeded the default step budget. Retry with the maximum budget, which queues the request
-            // with the other expensive writes.
-            response = await cluster.WriteAsync(
-                request with
-                {
-                    StepBudget = SqlRequest.StepBudgetMax,
-                },
-                timeout,
-                cancellation
-            );
-        }
-
-        return response.Refusal is { Code: TooBig }
-            ? await new LongWrite(cluster, Options, timeout, memory).RunAsync(
-                statements,
-                WithLastRowId([.. statements.Select(static each => each.Statement)]),
-                cancellation
-            )
-            : new AnswerPart(statements, AtomicCall.Part(response, switches.Length, statements.Count));
-    }
-
-    private async Task<AnswerPart> RunWithinAsync(
-        IReadOnlyList<SentStatement> statements,
-        bool isAtomic,
-        CancellationToken cancellation
-    )
-    {
-        if (_failure is not null)
-        {
-            throw FailureMap.Of(_failure);
-        }
-
-        _transaction ??= await cluster.BeginAsync(Options, () => _timeout, cancellation);
-        IReadOnlyList<SqlStatement> texts = WithLastRowId([.. statements.Select(static each => each.Statement)]);
-        try
-        {
-            if (statements.Any(static each => each.Bound.ExpectedRowCount is not null))
-            {
-                // A request with expected row counts is rolled back automatically on failure.
-                return new AnswerPart(
-                    statements,
-                    await _transaction.ExecuteAsync(new SqlRequest(texts), ReadBytesMax, cancellation)
-                );
-            }
-
-            return isAtomic && statements.Count > 1
-                ? new AnswerPart(statements, await AtomicCall.RunAsync(_transaction, texts, ReadBytesMax, cancellation))
-                : await StreamAsync(_transaction, statements, texts, cancellation);
-        }
-        catch (OperationCanceledException)
-        {
-            // The statements may have run although the user sees a cancellation, so they must never be committed.
-            await EndAsync(_transaction);
-            throw;
-        }
-    }
-
-    private async Task<AnswerPart> StreamAsync(
-        SqlTransaction transaction,
-        IReadOnlyList<SentStatement> statements,
-        IReadOnlyList<SqlStatement> texts,
-        CancellationToken cancellation
-    )
-    {
-        SqlStream response = await transaction.StreamAsync(new SqlRequest(texts) { AllOrNothing = true }, cancellation);
-
-        // If part of the response is lost, the user sees a failure, so a later commit must not keep the statements'
-        // effects.
-        IAsyncEnumerable<SqlAnswer> chunks = ResponseChunks.OnFailureAsync(
-            response.Pieces,
-            _ => EndAsync(transaction),
-            CancellationToken.None
-        );
-        AnswerPart part = await AnswerPart.TakeAsync(statements, response with { Pieces = chunks });
-        if (part is { Rest: not null, HasWritten: true })
-        {
-            // The statements have run, but their change counts come only at the end of the response.
-            (_isStateStale, _hasChanged) = (true, true);
-            _hasInserted |= statements.Any(static each => each.Bound.Text.InsertsRows);
-        }
-
-        return part;
-    }
-
-    // Fetches the connection state from the node, if the state was at the end of a large response and may not have been
-    // read.
-    private async Task CatchUpAsync(SqlTransaction transaction)
-    {
-        if (_isStateStale && !transaction.IsOpen)
-        {
-            memory.Forget();
-        }
-        else if (_isStateStale)
-        {
-            SqlAnswer response = await transaction.ExecuteAsync(
-                new SqlRequest([ConnectionMemory.StateQuery]),
-                CancellationToken.None
-            );
-            memory.Record(response, _totalBefore);
-            _isStateStale = false;
         }
     }
 
     // Returns whether a failed commit was in fact applied. An unknown outcome is resolved first.
     private async Task<bool> HasCommittedAsync()
     {
-        if (_failure is not UnknownOutcomeException unknown)
+        if (_failedCommit is not UnknownOutcomeException unknown)
         {
             return false;
         }
@@ -460,55 +277,15 @@ internal sealed partial class Session(Cluster cluster, ConnectionMemory memory)
             throw FailureMap.Of(unknown);
         }
 
-        if (await cluster.HasTakenEffectAsync(unknown.Write, CancellationToken.None))
+        if (await _cluster.HasTakenEffectAsync(unknown.Write, CancellationToken.None))
         {
             return true;
         }
 
-        _failure = new TransactionConflictException(
+        _connection.Memory.IsTemporaryLost = false;
+        _failedCommit = new TransactionConflictException(
             "the transaction was not committed and never will be; retry the transaction"
         );
         return false;
-    }
-
-    private async Task EndAsync(SqlTransaction transaction)
-    {
-        _timeout = _timeout < EndTimeout ? _timeout : EndTimeout;
-        await transaction.RollbackAsync();
-    }
-
-    private AnswerPart Check(AnswerPart part)
-    {
-        if (part.First.FirstFailure is { } failure)
-        {
-            _hasChanged |= IsInTransaction;
-            _hasInserted |= part.Statements.Any(static each => each.Bound.Text.InsertsRows);
-            _ = part.Rest?.DisposeAsync().AsTask();
-            throw part.ErrorOf(failure);
-        }
-
-        if (part is { Rest: not null, HasWritten: true })
-        {
-            // The change counts are not known yet. They are fetched later with ConnectionMemory.StateQuery.
-            return part;
-        }
-
-        foreach (SqlResult result in part.First.Results)
-        {
-            (long rows, long lastRowId) = result switch
-            {
-                SqlChange change => (change.RowsAffected, change.LastRowId),
-                SqlRows changed => (changed.RowsAffected, changed.LastRowId),
-                _ => (0, 0),
-            };
-            if (part.Statements[result.Item].Bound.Text.ChangesRows)
-            {
-                bool inserts = part.Statements[result.Item].Bound.Text.InsertsRows;
-                memory.Record(rows, lastRowId, inserts);
-                (_hasChanged, _hasInserted) = (true, _hasInserted || inserts);
-            }
-        }
-
-        return part;
     }
 }

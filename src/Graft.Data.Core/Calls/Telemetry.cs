@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
 using Graft.Network;
+using Graft.Sqlite;
 
 namespace Graft.Data;
 
@@ -110,7 +111,7 @@ internal static class Telemetry
         activity.SetTag("server.port", server.Port);
         if (statements is [var only])
         {
-            activity.SetTag("db.operation.name", only.Text.Operation);
+            activity.SetTag("db.operation.name", only.Text.Info.Keyword);
         }
         else
         {
@@ -123,19 +124,40 @@ internal static class Telemetry
     {
         const int StatementsMax = 4;
         IEnumerable<StatementText> texts = statements.Take(StatementsMax).Select(static each => each.Text);
-        return string.Join("; ", texts.Select(static text => $"{text.Operation} {text.Target}".Trim()));
+        return string.Join("; ", texts.Select(static text => $"{text.Info.Keyword} {FindTarget(text.Sql)}".Trim()));
+    }
+
+    // Returns the first name after a keyword that usually precedes a table, or an empty string.
+    private static string FindTarget(string sql)
+    {
+        var tokens = new SqlCursor(Encoding.UTF8.GetBytes(sql));
+        bool isExpected = false;
+        while (tokens.Next() && !(isExpected && tokens.IsName && !tokens.Is("IF"u8) && !tokens.Is("OR"u8)))
+        {
+            isExpected =
+                tokens.Is("FROM"u8)
+                || tokens.Is("INTO"u8)
+                || tokens.Is("UPDATE"u8)
+                || tokens.Is("TABLE"u8)
+                || tokens.Is("EXISTS"u8);
+        }
+
+        return tokens.Name;
     }
 
     // Replaces literals with placeholders, because they may contain secrets.
-    private static string WithoutValues(string sql)
+    private static string WithoutValues(string statement)
     {
+        ReadOnlySpan<byte> sql = Encoding.UTF8.GetBytes(statement);
         var text = new StringBuilder(sql.Length);
-        var tokens = new SqlTokens(sql);
+        var tokens = new SqlCursor(sql);
         int at = 0;
         while (tokens.Next())
         {
-            bool isValue = tokens.Text[0] == '\'' || char.IsAsciiDigit(tokens.Text[0]);
-            text.Append(sql, at, tokens.Start - at).Append(isValue ? "?" : tokens.Text);
+            bool isValue =
+                tokens.Kind is SqlTokenKind.Text or SqlTokenKind.Blob or SqlTokenKind.Number or SqlTokenKind.Illegal;
+            text.Append(Encoding.UTF8.GetString(sql[at..(isValue ? tokens.Start : tokens.End)]))
+                .Append(isValue ? "?" : "");
             at = tokens.End;
         }
 

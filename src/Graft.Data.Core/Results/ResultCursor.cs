@@ -11,7 +11,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
     private SqlAnswer _chunk = new([], 0, null);
     private RemainingChunks? _rest;
     private readonly ChangedRows _changed = new();
-    private SentStatement? _statement;
+    private BoundStatement? _statement;
 
     /// <summary>
     /// Whether the command includes a write. If so, cancellation is ignored and the whole response is read.
@@ -33,8 +33,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
         {
             if (result is SqlRows rows)
             {
-                SentStatement statement = _statement!;
-                Rows = new ResultRows(rows, [.. rows.Columns.Select(statement.NameOf)]);
+                Rows = new ResultRows(rows, [.. rows.Columns.Select(static column => column.Name)]);
                 return true;
             }
 
@@ -201,12 +200,12 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
 
     private void Count(SqlResult result)
     {
-        StatementText text = _statement!.Bound.Text;
+        StatementInfo text = _statement!.Text.Info;
         if (text.Kind != StatementKind.Read && !(text.Kind == StatementKind.Pragma && result is SqlRows))
         {
             long rows = result is SqlRows changed ? changed.RowsAffected : ((SqlChange)result).RowsAffected;
             _changed.Add(rows);
-            _statement.Bound.Changed?.Add(rows);
+            _statement.Changed?.Add(rows);
         }
     }
 }

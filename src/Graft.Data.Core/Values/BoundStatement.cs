@@ -8,9 +8,6 @@ namespace Graft.Data;
 /// <param name="Values">The parameter values.</param>
 internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParameter> Values)
 {
-    /// <summary>A placeholder for an internal statement, which does not affect change counts.</summary>
-    internal static BoundStatement Placeholder { get; } = new(StatementText.Split("SELECT 1")[0], []);
-
     /// <summary>The statement's index in its command.</summary>
     internal int Index { get; private init; }
 
@@ -50,6 +47,9 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
                 }
         );
     }
+
+    internal ConnectionStatement ForConnection() =>
+        new(new SqlStatement(Text.Sql, Values) { ExpectedRowCount = ExpectedRowCount }, Text.Info);
 
     /// <summary>Binds parameter values to a statement.</summary>
     /// <param name="text">The statement.</param>

@@ -57,7 +57,7 @@ internal sealed class ApiServices : IAsyncDisposable
         }
 
         Hrana = new HranaResources(
-            (client, lease) => new SqlConnection(database, client.Caller, client.Asker) { Room = lease },
+            (client, lease) => new LibsqlConnection(database, client.Caller, client.Asker, lease),
             database,
             _bodies,
             _responses,

@@ -32,6 +32,7 @@ internal static class HranaBatch
             yield break;
         }
 
+        connection.IsClosing &= steps.Count == 1;
         var done = new List<bool?>();
         foreach ((HranaCondition? condition, HranaStatement statement) in steps)
         {
@@ -107,7 +108,7 @@ internal static class HranaBatch
     /// Whether a statement can add rows to the response. Clients ask for rows by default, even with <c>ROLLBACK</c>.
     /// </summary>
     internal static bool MayReturnRows(HranaStatement statement) =>
-        statement.WantsRows && !StatementScan.Of(statement.Text.Sql.GetValueOrDefault().Span).IsOfTransaction;
+        statement.WantsRows && !StatementInfo.Of(statement.Text.Sql.GetValueOrDefault().Span).IsControl;
 
     /// <summary>Whether a failure is an expected one and the client is still connected to receive the error.</summary>
     internal static bool IsKnown(Exception failure, CancellationToken cancellation) =>

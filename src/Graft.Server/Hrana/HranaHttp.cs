@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -203,7 +204,7 @@ internal sealed class HranaHttp(
             return new HttpStream(resources, client);
         }
 
-        if (ConnectionNumbers.Read(baton, client.Caller.Name) is { } numbers)
+        if (PortableState.Read(baton, client.Caller.Name) is { } numbers)
         {
             return new HttpStream(resources, client, numbers);
         }
@@ -215,7 +216,7 @@ internal sealed class HranaHttp(
         catch (HranaException exception)
             when (exception.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
         {
-            return new HttpStream(resources, client, ConnectionNumbers.Lost);
+            return new HttpStream(resources, client, PortableState.Lost);
         }
     }
 
@@ -231,12 +232,13 @@ internal sealed class HranaHttp(
         try
         {
             writer.BeginPipeline();
-            foreach (HranaRequest request in requests)
+            foreach ((int at, HranaRequest request) in requests.Index())
             {
+                stream.Stream.IsClosing = requests.ElementAtOrDefault(at + 1) is { Kind: HranaKind.CloseStream };
                 await stream.RespondAsync(request, writer, cancellation);
             }
 
-            ConnectionNumbers? portable = stream.Portable;
+            PortableState? portable = stream.Portable;
             isKept = !stream.IsClosed && portable is null;
             string? baton = stream.IsClosed ? null : portable?.ToBaton(stream.Client.Caller.Name) ?? streams.NewBaton();
             writer.EndPipeline(baton);
@@ -268,8 +270,8 @@ internal sealed class HranaHttp(
         try
         {
             HranaRequest resolved = stream.Resolve(request);
-            ConnectionNumbers? portable = stream.Portable;
-            bool isReplaceable = portable is not null && resolved.Steps.All(LeavesNumbers);
+            PortableState? portable = stream.Portable;
+            bool isReplaceable = portable is { Pragmas: PragmaFlags.None } && resolved.Steps.All(LeavesNumbers);
             if (portable is null || !resolved.Steps.All(OnlyReads))
             {
                 newBaton = streams.NewBaton(isReplaceable);
@@ -298,12 +300,12 @@ internal sealed class HranaHttp(
         }
     }
 
-    private static bool OnlyReads(HranaStep step) =>
-        ScanOf(step) is { Count: 1, Words: ["SELECT" or "VALUES" or "EXPLAIN", ..] };
+    private static bool OnlyReads(HranaStep step) => ScanOf(step) is { Count: 1, Info.Kind: StatementKind.Read };
 
     // An autocommit write leaves only the changed row count and the last rowid in the stream's state.
     private static bool LeavesNumbers(HranaStep step) =>
-        ScanOf(step) is { Count: 1, IsOfTransaction: false, Words: not ["PRAGMA", ..] };
+        ScanOf(step)
+            is { Count: 1, Info: { IsControl: false, CreatesTemporary: false, Kind: not StatementKind.Pragma } };
 
     private static StatementScan ScanOf(HranaStep step) =>
         StatementScan.Of(step.Statement.Text.Sql.GetValueOrDefault().Span);

@@ -14,15 +14,26 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     /// <summary>Whether no transaction is open.</summary>
     internal bool IsAutocommit => _connection?.IsAutocommit ?? true;
 
-    /// <summary>The last rowid and change count left by earlier requests, which ran on another connection.</summary>
-    internal ConnectionNumbers Before { private get; init; }
+    /// <summary>The state left by earlier requests, which ran on another connection.</summary>
+    internal PortableState Before { private get; init; }
 
     /// <summary>
     /// The state with which another stream can replace this one, or null if this stream isn't replaceable.
     /// </summary>
-    internal ConnectionNumbers? Portable => _connection is { } connection ? connection.Portable : Before;
+    internal PortableState? Portable => _connection is { } connection ? connection.Portable : Before;
 
-    private ISqlConnection Connection => _connection ??= OpenConnection();
+    /// <summary>Whether the client closes the stream directly after the next request.</summary>
+    internal bool IsClosing { private get; set; }
+
+    private ISqlConnection Connection
+    {
+        get
+        {
+            _connection ??= OpenConnection();
+            _connection.IsClosing = IsClosing;
+            return _connection;
+        }
+    }
 
     /// <summary>Closes the connection, rolling back any open transaction.</summary>
     public async ValueTask DisposeAsync()
@@ -224,26 +235,28 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     {
         var scan = StatementScan.Of(sql.Span);
         var statement = SqlStatement.FromUtf8(sql);
-        if (scan.IsOfTransaction || ConnectionPragmas.IsSet(statement.Sql))
+        if (scan.Info.IsControl || ConnectionPragmas.IsSet(scan.Info))
         {
             // The connection handles these statements itself, and a read connection can't prepare them.
             return new SqlDescription([], []) { IsReadOnly = true };
         }
 
         SqlDescription description = await resources.DescribeAsync(statement, client, cancellation);
-        if (description.Failure is null || IsAutocommit)
+        bool isQuery = scan.Info is { Kind: StatementKind.Read, Keyword: not "EXPLAIN" };
+        bool hasTemporary = _connection is { HasTemporary: true };
+        if (description.Failure is null ? !(hasTemporary && isQuery && IsAutocommit) : IsAutocommit && !hasTemporary)
         {
             return description;
         }
 
-        // Read connections can't see a table created by the open transaction.
+        // Read connections can't see a temporary table, or a table created by the open transaction.
         string?[] parameters = new string?[scan.ParameterCount];
         foreach ((string name, int number) in scan.Names)
         {
             parameters[number - 1] = name;
         }
 
-        if (scan.Words is not ["SELECT" or "VALUES" or "WITH", ..])
+        if (!isQuery)
         {
             return new SqlDescription(parameters, []);
         }

@@ -9,7 +9,7 @@ namespace Graft.Server;
 /// <remarks>
 /// A baton issued here contains 24 random bytes and the issuing node's ID, so that other nodes can forward requests.
 /// Each such baton is used once. A stream whose only state is its last rowid and change count usually isn't kept: see
-/// <see cref="ConnectionNumbers.ToBaton"/>.
+/// <see cref="PortableState.ToBaton"/>.
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="time">The clock.</param>
@@ -216,7 +216,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
 /// <param name="resources">The resources shared by all streams.</param>
 /// <param name="client">The stream's owner.</param>
 /// <param name="before">The state carried over from the stream that this one replaces, if any.</param>
-internal sealed class HttpStream(HranaResources resources, HranaClient client, ConnectionNumbers before = default)
+internal sealed class HttpStream(HranaResources resources, HranaClient client, PortableState before = default)
     : IAsyncDisposable
 {
     private static readonly HranaError Closed = new(
@@ -234,7 +234,7 @@ internal sealed class HttpStream(HranaResources resources, HranaClient client, C
     /// <summary>
     /// The state with which another stream can replace this one, or null if this stream isn't replaceable.
     /// </summary>
-    internal ConnectionNumbers? Portable => _texts.IsEmpty ? Stream.Portable : null;
+    internal PortableState? Portable => _texts.IsEmpty ? Stream.Portable : null;
 
     /// <summary>Whether a request has closed the stream. Later requests fail.</summary>
     internal bool IsClosed { get; private set; }

@@ -97,7 +97,7 @@ internal sealed class KnownTransaction
     private bool IsKnown()
     {
         StatementScan first = StatementScan.Of(TextOf(0));
-        if (_steps[0].Condition is null && first.Words is ["PRAGMA", "FOREIGN_KEYS", "", "OFF" or "0" or "FALSE"])
+        if (_steps[0].Condition is null && first.Info.ForeignKeys == false)
         {
             _statements.Add(new SqlStatement("PRAGMA foreign_keys=OFF"));
             _begin = 1;
@@ -106,8 +106,7 @@ internal sealed class KnownTransaction
 
         // Leave a read-only transaction to the interactive path, which rejects writes.
         if (
-            first is not { Words: ["BEGIN", ..], Count: 1 }
-            || first.Words.Contains("READONLY", StringComparer.Ordinal)
+            first is not { Info: { Kind: StatementKind.Begin, Mode: not TransactionMode.ReadOnly }, Count: 1 }
             || _steps[_begin].Condition is not null
         )
         {
@@ -133,9 +132,9 @@ internal sealed class KnownTransaction
                 return false;
             }
 
-            if (scan.IsOfTransaction)
+            if (new ConnectionStatement(statement, scan.Info).RunsAlone)
             {
-                return scan.Words is ["COMMIT" or "END", ..] && HasExpectedEnding();
+                return scan.Info.Kind == StatementKind.Commit && HasExpectedEnding();
             }
 
             _statements.Add(statement);
@@ -151,7 +150,7 @@ internal sealed class KnownTransaction
             at < _steps.Count
             && _steps[at].Condition is HranaCondition.Not(HranaCondition.Ok(var step))
             && step == _commit
-            && StatementScan.Of(TextOf(at)).Words is ["ROLLBACK"] or ["ROLLBACK", "TRANSACTION"];
+            && StatementInfo.Of(TextOf(at)).Kind == StatementKind.Rollback;
         at++;
 
         // Foreign keys are switched back on after every request anyway.
@@ -159,7 +158,7 @@ internal sealed class KnownTransaction
             _begin == 1
             && at == _steps.Count - 1
             && _steps[at].Condition is null
-            && StatementScan.Of(TextOf(at)).Words is ["PRAGMA", "FOREIGN_KEYS", "", "ON" or "1" or "TRUE"];
+            && StatementInfo.Of(TextOf(at)).ForeignKeys == true;
         return rollsBack && (at == _steps.Count || switchesBack) && (_begin == 0 || switchesBack);
     }
 

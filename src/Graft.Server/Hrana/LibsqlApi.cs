@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -59,6 +60,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         {
             steps = Plan(HranaJsonReader.ReadStatements(await exchange.ReadBodyAsync(), request));
             connection = resources.Open(client, response);
+            connection.IsClosing = true;
         }
         catch (Exception failure) when (HranaBatch.IsKnown(failure, exchange.Aborted))
         {
@@ -117,13 +119,14 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         foreach (HranaStatement statement in statements)
         {
             StatementBinder.Bind(statement, out StatementScan scan);
-            endsWithCommit = scan.Words is ["COMMIT" or "END", ..];
-            isOpen = scan.Words switch
+            endsWithCommit = scan.Info.Kind == StatementKind.Commit;
+            isOpen = scan.Info.Kind switch
             {
-                ["BEGIN", ..] => true,
-                ["COMMIT" or "END", ..] => false,
-                ["ROLLBACK", ..] => isOpen && scan.Words.Contains("TO", StringComparer.Ordinal),
-                ["SAVEPOINT", ..] when !isOpen => throw Unfinished("a savepoint must be between BEGIN and COMMIT"),
+                StatementKind.Begin => true,
+                StatementKind.Commit or StatementKind.Rollback => false,
+                StatementKind.Savepoint when !isOpen => throw Unfinished(
+                    "a savepoint must be between BEGIN and COMMIT"
+                ),
                 _ => isOpen,
             };
         }

@@ -5,7 +5,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// The facts that Hrana needs before running a SQL text: the first words, the parameters, and whether the text is a
+/// The facts that Hrana needs before running a SQL text: its kind, its parameters, and whether the text is a
 /// single statement.
 /// </summary>
 /// <remarks>Tokenization and parameter numbering follow SQLite (https://sqlite.org/lang_expr.html#varparam).</remarks>
@@ -14,19 +14,15 @@ internal sealed class StatementScan
     // SQLITE_MAX_VARIABLE_NUMBER. SQLite itself rejects higher numbers.
     private const int NumberMax = 32766;
 
-    private readonly List<string> _words = [];
     private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
 
-    private StatementScan() { }
+    private StatementScan(StatementInfo info) => Info = info;
 
     /// <summary>The number of statements. 2 means two or more.</summary>
     internal int Count { get; private set; }
 
-    /// <summary>
-    /// The first tokens of the first statement: short words and numbers in upper case, and an empty string for any
-    /// other token.
-    /// </summary>
-    internal IReadOnlyList<string> Words => _words;
+    /// <summary>The classification of the first statement.</summary>
+    internal StatementInfo Info { get; }
 
     /// <summary>The highest parameter number.</summary>
     internal int ParameterCount { get; private set; }
@@ -34,14 +30,10 @@ internal sealed class StatementScan
     /// <summary>Maps parameter names, including their prefix character, to parameter numbers.</summary>
     internal IReadOnlyDictionary<string, int> Names => _names;
 
-    /// <summary>Whether the statement begins or ends a transaction or savepoint.</summary>
-    internal bool IsOfTransaction =>
-        _words is ["BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE", ..];
-
     /// <summary>Scans a SQL text, stopping at the end of its second statement.</summary>
     internal static StatementScan Of(ReadOnlySpan<byte> sql)
     {
-        var scan = new StatementScan();
+        var scan = new StatementScan(StatementInfo.Of(sql));
         int at = 0;
         while (at < sql.Length && scan.Count < 2)
         {
@@ -60,26 +52,12 @@ internal sealed class StatementScan
 
     private void Read(ReadOnlySpan<byte> statement)
     {
-        const int WordsMax = 8;
-        for (int at = 0; at < statement.Length; )
+        var tokens = new SqlCursor(statement);
+        while (tokens.Next())
         {
-            int end = SqlTokenReader.EndOf(statement, at, out SqlTokenKind kind);
-            ReadOnlySpan<byte> token = statement[at..end];
-            at = end;
-            if (kind is SqlTokenKind.Blank or SqlTokenKind.Semicolon)
+            if (tokens.Kind == SqlTokenKind.Parameter)
             {
-                continue;
-            }
-
-            if (kind == SqlTokenKind.Parameter)
-            {
-                ReadParameter(token);
-            }
-
-            if (_words.Count < WordsMax)
-            {
-                bool isWord = kind is SqlTokenKind.Word or SqlTokenKind.Number && token.Length < 20;
-                _words.Add(isWord ? Encoding.UTF8.GetString(token).ToUpperInvariant() : "");
+                ReadParameter(tokens.Text);
             }
         }
     }

@@ -3,8 +3,8 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// A batch that creates a temporary object outside a transaction. The object lasts for one request, so all steps run as
-/// one atomic request.
+/// A batch that creates a temporary object outside a transaction. All steps run as one atomic request, because a large
+/// object lasts for only one request, and because the steps after a failed copy would otherwise still run.
 /// </summary>
 internal static class TemporaryBatch
 {
@@ -30,7 +30,7 @@ internal static class TemporaryBatch
             try
             {
                 statements.Add(StatementBinder.Bind(statement, out StatementScan scan));
-                if (scan.IsOfTransaction || scan.Words is ["VACUUM", ..] || ConnectionPragmas.IsSet(statements[^1].Sql))
+                if (scan.Info.IsControl || scan.Info.Kind == StatementKind.Vacuum || ConnectionPragmas.IsSet(scan.Info))
                 {
                     return null;
                 }

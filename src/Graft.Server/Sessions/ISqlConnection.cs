@@ -12,14 +12,22 @@ internal interface ISqlConnection : IAsyncDisposable
     /// <summary>Whether no transaction is open.</summary>
     bool IsAutocommit { get; }
 
+    /// <summary>Whether the connection has temporary objects from earlier requests.</summary>
+    bool HasTemporary => false;
+
+    /// <summary>
+    /// Whether the connection closes after the next call, which may therefore abandon temporary objects.
+    /// </summary>
+    bool IsClosing { get; set; }
+
     /// <summary>
     /// The state with which another connection, on any node, can replace this one. Null if a transaction is open or a
-    /// pragma is set.
+    /// temporary object exists.
     /// </summary>
-    ConnectionNumbers? Portable => null;
+    PortableState? Portable => null;
 
     /// <summary>Takes over the state of another connection. Must be called before any statement runs.</summary>
-    void ResumeFrom(ConnectionNumbers numbers) { }
+    void ResumeFrom(PortableState state) { }
 
     /// <summary>Runs statements in order, stopping at the first error.</summary>
     /// <param name="statements">

@@ -20,18 +20,13 @@ internal sealed class MissingCopies
 
     internal bool IsEmpty => _failed.Count == 0;
 
-    /// <summary>Whether a statement creates a temporary table, view or trigger.</summary>
-    internal static bool CreatesTemporary(string sql) =>
-        FirstWord.Of(sql).Equals("CREATE", StringComparison.OrdinalIgnoreCase)
-        && TemporaryStatements.CreatedName(NameText.Bytes(sql)) is not null;
-
     /// <summary>Called when a transaction begins, in which a copy lasts.</summary>
     internal void Clear() => _failed.Clear();
 
     /// <summary>Records a statement that has failed outside a transaction.</summary>
     internal void RecordFailure(string sql)
     {
-        if (sql.Length <= TextMax && CreatesTemporary(sql) && _failed.Count < CopiesMax)
+        if (sql.Length <= TextMax && StatementInfo.Of(sql).CreatesTemporary && _failed.Count < CopiesMax)
         {
             _failed.Add(new SqlWords(NameText.Bytes(sql)));
         }

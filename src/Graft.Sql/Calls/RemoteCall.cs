@@ -20,6 +20,7 @@ internal readonly record struct RemoteCall(
     private const byte ForeignKeysOff = 2;
     private const byte Refused = 1;
     private const byte OnlyRead = 2;
+    private const byte RolledBack = 3;
 
     // The largest value that fits in a TimeSpan.
     private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
@@ -103,6 +104,15 @@ internal readonly record struct RemoteCall(
     /// </param>
     internal static byte[] EncodeAnswer(ReadOnlySpan<byte> answer, bool hasOnlyRead = false) =>
         [hasOnlyRead ? OnlyRead : (byte)0, .. answer];
+
+    /// <summary>
+    /// Encodes the response to statements whose error rolled back the transaction. Older clients read it as an
+    /// ordinary response.
+    /// </summary>
+    internal static byte[] EncodeRolledBack(ReadOnlySpan<byte> answer) => [RolledBack, .. answer];
+
+    /// <summary>Whether a response reports that a statement has rolled back the transaction.</summary>
+    internal static bool IsRolledBack(ReadOnlyMemory<byte> answer) => answer.Span is [RolledBack, ..];
 
     /// <summary>Whether a response reports that the transaction has written nothing so far.</summary>
     internal static bool HasOnlyRead(ReadOnlyMemory<byte> answer) => answer.Span is [OnlyRead, ..];

@@ -204,7 +204,7 @@ internal sealed class RemoteTransaction : ITransactionHost
 
         Id = BinaryPrimitives.ReadUInt64LittleEndian(answer.Span[sizeof(ulong)..]);
         (_node, BeganAt) = (new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(answer.Span)), begun.Applied);
-        _hasOnlyRead = RemoteCall.HasOnlyRead(begun.Answer);
+        ReadStatus(begun.Answer);
         return answer[(2 * sizeof(ulong))..];
     }
 
@@ -220,6 +220,16 @@ internal sealed class RemoteTransaction : ITransactionHost
         catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge)
         {
             return await SqlParts.SendAsync(command, (part, _) => _write(part, cancellation));
+        }
+    }
+
+    private void ReadStatus(ReadOnlyMemory<byte> response)
+    {
+        _hasOnlyRead = RemoteCall.HasOnlyRead(response);
+        if (RemoteCall.IsRolledBack(response))
+        {
+            IsOpen = false;
+            WhyBroken = new SqlFailure(0, ResultCode.Abort, "a statement's error rolled back the transaction");
         }
     }
 
@@ -286,7 +296,7 @@ internal sealed class RemoteTransaction : ITransactionHost
             throw;
         }
 
-        _hasOnlyRead = RemoteCall.HasOnlyRead(result.Answer);
+        ReadStatus(result.Answer);
         ReadOnlyMemory<byte> answer = RemoteCall.ReadAnswer(result.Answer, out SqlFailure? failure, out bool isOpen);
         if (failure is null)
         {

@@ -38,6 +38,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <summary>The input of <see cref="ConnectionState.AfterTransaction"/>; null without a commit.</summary>
     internal SqlAnswer? CommitAnswer => _host.CommitAnswer;
 
+    /// <inheritdoc cref="ITransactionHost.WhyBroken"/>
+    internal SqlFailure? WhyBroken => _host.WhyBroken;
+
     /// <summary>Begins a transaction remotely, through a <c>GraftClient</c>.</summary>
     /// <param name="query">
     /// Sends a query to a node, like <c>GraftClient.QueryAsync</c>. The delegate may send the same query more than

@@ -133,6 +133,11 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             isOpen: true
         );
 
+    private static byte[] EncodeResult(ReadOnlySpan<byte> result, OpenTransaction transaction) =>
+        transaction.WhyBroken is { Item: >= 0 }
+            ? RemoteCall.EncodeRolledBack(result)
+            : RemoteCall.EncodeAnswer(result, transaction.HasOnlyRead);
+
     private static SqlRequest StatementsOf(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.Decode(command) ?? throw new SqlFormatException("Expected statements for a transaction.");
 
@@ -179,14 +184,11 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                     AnswerBytesMax,
                     CancellationToken.None
                 );
-                return RemoteCall.EncodeAnswer(answer.Span, transaction.HasOnlyRead);
+                return EncodeResult(answer.Span, transaction);
             case RemoteCallKind.Stream:
                 return results.WhyNot(asker) is { } limitError
                     ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
-                    : RemoteCall.EncodeAnswer(
-                        (await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span,
-                        transaction.HasOnlyRead
-                    );
+                    : EncodeResult((await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span, transaction);
             case RemoteCallKind.Prepare:
                 return RemoteCall.EncodeAnswer(await transaction.PrepareAsync(CancellationToken.None) ?? []);
             default:
@@ -242,7 +244,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             // completes.
             await ending;
             return transaction.IsOpen || !cancellation.IsCancellationRequested
-                ? RemoteCall.EncodeAnswer(answer, transaction.HasOnlyRead)
+                ? EncodeResult(answer, transaction)
                 : throw TransactionRefusedException.Of(TransactionRefusedException.Ended);
         }
         catch (TransactionRefusedException exception)

@@ -27,6 +27,9 @@ public sealed class ImportServer : IAsyncLifetime
     internal async Task<string> ShellAsync(string script) =>
         (await new TestTerminal { Input = script }.ExpectAsync(0, "sql", "-c", _server.Peer)).Out;
 
+    internal Task<TestTerminal> ShellAsync(FailureCode code, string script) =>
+        new TestTerminal { Input = script }.ExpectAsync((int)code, "sql", "-c", _server.Peer);
+
     internal Task<string> ReadAsync(string sql) => _server.ReadAsync(sql);
 
     internal Task<string> WriteAsync(string sql) =>

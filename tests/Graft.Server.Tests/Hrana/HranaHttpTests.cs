@@ -295,7 +295,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [InlineData("batch", "TEXT", "TEXT")]
     [InlineData("batch", "TEXT NOT NULL", "")]
     [InlineData("transaction", "TEXT", "TEXT")]
-    [InlineData("pipeline", "TEXT", "")]
+    [InlineData("pipeline", "TEXT", "TEXT")]
     public async Task A_rebuild_through_a_temporary_table_never_loses_rows(string form, string column, string type)
     {
         Assert.SkipWhen(

@@ -18,6 +18,8 @@ internal sealed class ScriptedConnection : ISqlConnection
 
     internal bool IsDisposed { get; private set; }
 
+    public bool IsClosing { get; set; }
+
     public bool IsAutocommit { get; private set; } = true;
 
     public ValueTask<SqlAnswer> ExecuteAsync(IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)

@@ -112,16 +112,22 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_write_that_calls_total_changes_is_rejected()
+    public async Task Total_changes_is_exact_or_rejected()
     {
-        await RunAsync("CREATE TABLE t(a)");
+        await RunAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1), (2)");
 
         SqlAnswer answer = await _connection.ExecuteAsync(
             [new SqlStatement("INSERT INTO t VALUES ('total_changes()' || total_changes())")],
             Cancellation
         );
 
-        Assert.Contains("total_changes() is not supported", answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            _server.Server.Database.Machine.CarriesConnections
+                ? "total_changes()2"
+                : "total_changes() is not supported",
+            answer.FirstFailure?.Message ?? await RunAsync("SELECT max(a) FROM t"),
+            StringComparison.Ordinal
+        );
         Assert.Equal("1", await RunAsync("INSERT INTO t VALUES ('total_changes()')"));
     }
 
@@ -172,7 +178,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     }
 
     internal static ISqlConnection Open(SqliteServer server) =>
-        new SqlConnection(new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
+        new LibsqlConnection(new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
 
     internal static string Text(SqlAnswer answer) => string.Join(' ', answer.Results.Select(Text));
 

@@ -1,4 +1,4 @@
-namespace Graft.Data;
+namespace Graft.Sqlite;
 
 /// <summary>The kind of a statement, as determined from the keywords.</summary>
 internal enum StatementKind
@@ -23,4 +23,16 @@ internal enum StatementKind
 
     /// <summary><c>ROLLBACK</c>, but not to a savepoint.</summary>
     Rollback,
+
+    /// <summary><c>SAVEPOINT</c>.</summary>
+    Savepoint,
+
+    /// <summary><c>RELEASE</c>.</summary>
+    Release,
+
+    /// <summary><c>ROLLBACK TO</c>.</summary>
+    RollbackTo,
+
+    /// <summary>Starts with a transaction keyword, but has a syntax error.</summary>
+    Malformed,
 }

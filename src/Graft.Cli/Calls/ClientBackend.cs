@@ -1,0 +1,125 @@
+using Graft.Client;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>Sends the requests of a <see cref="SqlConnection"/> through a command's client.</summary>
+internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBackend
+{
+    internal ReadConsistency Consistency { get; set; }
+
+    /// <summary>Whether a write that times out is looked up, and resent if it was never applied.</summary>
+    internal bool ResolvesTimeouts { get; init; }
+
+    /// <summary>Returns whether the current transaction runs a script, whose calls get the long timeout.</summary>
+    internal Func<bool> RunsScript { get; set; } = static () => false;
+
+    /// <summary>The log index of the last write or commit.</summary>
+    internal ulong Index { get; private set; }
+
+    private TimeSpan CallTimeout => RunsScript() ? run.LongTimeout : default;
+
+    /// <summary>Whether a statement can't run as part of a single request.</summary>
+    internal static bool NeedsConnection(StatementInfo statement) =>
+        statement.Kind == StatementKind.Savepoint || ConnectionPragmas.FlagOf(statement) == PragmaFlags.QueryOnly;
+
+    /// <inheritdoc cref="SqlConnection.ExecuteAtomicScriptAsync"/>
+    internal static Task<(SqlAnswer Answer, ulong Index)> RunScriptAsync(
+        Invocation run,
+        Connection connection,
+        IEnumerable<SqlStatement> script,
+        CancellationToken cancellation
+    ) =>
+        connection.CallAsync(
+            CallKind.Write,
+            async (client, cancel) =>
+            {
+                var backend = new ClientBackend(run, client) { RunsScript = static () => true };
+                await using var sql = new SqlConnection(backend, new ConnectionMemory());
+                return (
+                    await sql.ExecuteAtomicScriptAsync([.. script.Select(ConnectionStatement.Of)], cancel),
+                    backend.Index
+                );
+            },
+            cancellation
+        );
+
+    public async ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation)
+    {
+        if (isStreamed)
+        {
+            query = query with { TimeMax = run.LongTimeout, RowsMax = int.MaxValue, AnswerBytesMax = int.MaxValue };
+            return await SqlResponse.ReadAsync(
+                await SqlStream.ReadAsync(AskAsync, query, Consistency, cancellation),
+                cancellation
+            );
+        }
+
+        QueryResult result = await AskAsync(
+            SqlWire.Encode(query with { TimeMax = run.Timeout }),
+            Consistency,
+            cancellation
+        );
+        return new SqlResponse(StateMachineResponse.OfDatabase(result.Answer));
+    }
+
+    public async ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        bool isLong =
+            request.StepBudget == SqlRequest.StepBudgetMax
+            || (!ResolvesTimeouts && request.Statements.Any(static each => LongRequests.ScansWholeTable(each.Sql)));
+        WriteResult written = await SendAsync(
+            SqlWire.Encode(request),
+            isLong ? run.LongTimeout : default,
+            cancellation
+        );
+        Index = written.Index.Value;
+        return StateMachineResponse.OfDatabase(written.Answer);
+    }
+
+    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
+        SqlTransaction.BeginAsync(
+            AskAsync,
+            async (command, cancel) =>
+            {
+                WriteResult written = await client.WriteAsync(command, CallTimeout, cancel);
+                Index = written.Index.Value;
+                return written;
+            },
+            options with
+            {
+                IdleMax = SqlTransactionOptions.LifeCeiling,
+            },
+            cancellation
+        );
+
+    private ValueTask<QueryResult> AskAsync(
+        ReadOnlyMemory<byte> query,
+        ReadConsistency consistency,
+        CancellationToken cancellation
+    ) => client.QueryAsync(query, consistency, CallTimeout, cancellation);
+
+    private async Task<WriteResult> SendAsync(byte[] command, TimeSpan timeout, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await client.SendAsync(command, timeout, cancellation);
+            }
+            catch (UnknownOutcomeException unknown)
+                when (ResolvesTimeouts && unknown.Write.Session != 0 && !unknown.IsAnswerLost)
+            {
+                run.Inform("a request timed out; checking whether it was applied ...");
+                try
+                {
+                    return await client.ResolveAsync(unknown.Write, default, cancellation);
+                }
+                catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced)
+                {
+                    // The write is fenced and can never be applied, so resending is safe.
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using Graft.Client;
+using Graft.Sqlite;
+
+namespace Graft.Data;
+
+/// <summary>Sends a connection's requests through the shared client, with the current command's timeout.</summary>
+internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
+{
+    // The timeout for notifying the node of a rollback. An unreachable node rolls back automatically.
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
+
+    // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction this long.
+    private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
+
+    internal TimeSpan Timeout { get; set; } = GraftClient.TimeoutMax;
+
+    public async ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation)
+    {
+        query = query with
+        {
+            RowsMax = int.MaxValue,
+            AnswerBytesMax = int.MaxValue,
+            TimeMax = Timeout < SqlQuery.TimeCeiling ? Timeout : SqlQuery.TimeCeiling,
+        };
+        return await SqlResponse.ReadAsync(await cluster.QueryAsync(query, Timeout, cancellation), cancellation);
+    }
+
+    public async ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
+        await cluster.WriteAsync(request, Timeout, cancellation);
+
+    public async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
+        await cluster.BeginAsync(options with { IdleMax = IdleMax }, () => Timeout, cancellation);
+
+    public ValueTask RollbackAsync(SqlTransaction transaction)
+    {
+        // The call reads its timeout before it first waits.
+        TimeSpan usual = Timeout;
+        Timeout = usual < EndTimeout ? usual : EndTimeout;
+        ValueTask rollback = transaction.RollbackAsync();
+        Timeout = usual;
+        return rollback;
+    }
+}

@@ -1,0 +1,215 @@
+using System.Runtime.CompilerServices;
+using Graft.Sqlite;
+
+namespace Graft.Server;
+
+/// <summary>Adapts a <see cref="SqlConnection"/> to the requests of the libSQL protocol.</summary>
+/// <inheritdoc cref="LocalBackend" path="/param"/>
+internal sealed class LibsqlConnection(
+    ISqlDatabase database,
+    Caller caller,
+    (string User, string Address) asker,
+    ResponseMemoryLease? lease = null
+) : ISqlConnection
+{
+    private readonly SqlConnection _connection = new(
+        new LocalBackend(database, caller, asker, lease),
+        new ConnectionMemory { IsCarried = database.Machine is { CarriesConnections: true } }
+    );
+
+    private readonly MissingCopies _missingCopies = new();
+
+    public bool IsAutocommit => !_connection.IsInTransaction;
+
+    public bool HasTemporary => Memory.State.HasTemporary;
+
+    public bool IsClosing { get; set; }
+
+    public PortableState? Portable => IsAutocommit && _missingCopies.IsEmpty ? PortableState.Of(Memory) : null;
+
+    private ConnectionMemory Memory => _connection.Memory;
+
+    private ConnectionFuture AfterRequest => IsClosing ? ConnectionFuture.OneShot : ConnectionFuture.Continues;
+
+    public async ValueTask<SqlAnswer> ExecuteAsync(
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
+    {
+        (int Item, SqlStatement Statement)[] split =
+        [
+            .. statements.SelectMany(static (text, item) => text.Split().Select(one => (item, one))),
+        ];
+        ConnectionStatement[] all = await PrepareAsync([.. split.Select(static each => each.Statement)], cancellation);
+        var results = new List<SqlResult>();
+        long steps = 0;
+        try
+        {
+            for (int at = 0; at < all.Length && results is not [.., SqlFailure]; )
+            {
+                int end = at + CountJoined(all, at);
+                Memory.Future = end < all.Length ? ConnectionFuture.NeedsTemporary : AfterRequest;
+                ExecutionOptions options = end > at + 1 ? ExecutionOptions.Atomic : ExecutionOptions.None;
+                SqlAnswer answer = (await RunAsync(all[at..end], options, cancellation)).First;
+                results.AddRange(
+                    UpToError(answer).Select(result => result with { Item = split[at + result.Item].Item })
+                );
+                steps += answer.Steps;
+                at = end;
+            }
+
+            if (_connection.IsHeld && IsAutocommit && results is [.., SqlFailure failure])
+            {
+                results[^1] = failure with { Message = $"{failure.Message}; {SqlConnection.HeldRolledBack}" };
+            }
+
+            return new SqlAnswer(results, steps, null);
+        }
+        finally
+        {
+            await (_connection.IsHeld && IsAutocommit ? _connection.DisposeAsync() : default);
+        }
+    }
+
+    public async ValueTask<SqlAnswer> ExecuteAsOneAsync(
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
+    {
+        if (!IsAutocommit)
+        {
+            throw new InvalidOperationException("Can't run an atomic batch while a transaction is open.");
+        }
+
+        Memory.Future = AfterRequest;
+        PragmaFlags keys = Memory.Pragmas & PragmaFlags.ForeignKeysOff;
+        SqlResponse response = await RunAsync(
+            await PrepareAsync(statements, cancellation),
+            ExecutionOptions.Atomic,
+            cancellation
+        );
+
+        // The statements are one transaction, so their foreign key settings end with them.
+        Memory.Pragmas = (Memory.Pragmas & ~(PragmaFlags.ForeignKeysOff | PragmaFlags.DeferForeignKeys)) | keys;
+        return new SqlAnswer([.. UpToError(response.First)], response.First.Steps, null);
+    }
+
+    public async IAsyncEnumerable<SqlResult> StreamAsync(
+        SqlStatement statement,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
+    {
+        Memory.Future = ConnectionFuture.Continues;
+        SqlResponse response = await RunAsync(
+            await PrepareAsync([statement], cancellation),
+            ExecutionOptions.Streamed,
+            cancellation
+        );
+        await using RemainingChunks? rest = response.Rest;
+        for (SqlAnswer? chunk = response.First; chunk is not null; )
+        {
+            foreach (SqlResult result in UpToError(chunk))
+            {
+                yield return result;
+            }
+
+            chunk = rest is null ? null : await rest.TakeAsync(cancellation);
+        }
+    }
+
+    public ValueTask DisposeAsync() => _connection.DisposeAsync();
+
+    public void ResumeFrom(PortableState state) => state.CopyTo(Memory);
+
+    // The protocol has no errors of a whole request, so a rejection becomes the error of the first statement.
+    private static IEnumerable<SqlResult> UpToError(SqlAnswer answer)
+    {
+        IEnumerable<SqlResult> successes = answer.Results.TakeWhile(static result => result is not SqlFailure);
+        return (answer.Results.OfType<SqlFailure>().FirstOrDefault() ?? answer.Refusal) is { } failure
+            ? successes.Append(failure with { Item = Math.Max(0, failure.Item) })
+            : successes;
+    }
+
+    private async ValueTask<ConnectionStatement[]> PrepareAsync(
+        IReadOnlyList<SqlStatement> statements,
+        CancellationToken cancellation
+    )
+    {
+        statements = await CopiedColumns.RequoteAsync(statements, query =>
+            database.DescribeAsync(query, caller.UserOfReads, asker, default, cancellation)
+        );
+        return [.. statements.Select(ConnectionStatement.Of)];
+    }
+
+    // Counts the statements to send in one request, which ends before a pragma or transaction control statement. Inside
+    // a transaction, joining saves round trips. Outside, only a table rebuild is joined: between its statements,
+    // references dangle or rows exist only in a temporary table.
+    private int CountJoined(ConnectionStatement[] statements, int start)
+    {
+        bool joins =
+            !IsAutocommit
+            || _connection.IsHeld
+            || statements[start].Info.CreatesTemporary
+            || (Memory.Pragmas & (PragmaFlags.ForeignKeysOff | PragmaFlags.WritableSchema)) != 0;
+        return Math.Max(
+            1,
+            statements
+                .Skip(start)
+                .TakeWhile(each => joins && each.Info.Kind is StatementKind.Read or StatementKind.Write)
+                .Count()
+        );
+    }
+
+    private async ValueTask<SqlResponse> RunAsync(
+        ConnectionStatement[] statements,
+        ExecutionOptions options,
+        CancellationToken cancellation
+    )
+    {
+        // An atomic request may be the corrected form of a rebuild that failed.
+        string? single = IsAutocommit && !options.HasFlag(ExecutionOptions.Atomic) ? statements[0].Statement.Sql : null;
+        if ((ValidateCounters(statements) ?? (single is null ? null : _missingCopies.Validate(single))) is { } refusal)
+        {
+            return SqlResponse.Of(refusal);
+        }
+
+        SqlResponse response = await _connection.ExecuteAsync(statements, options, cancellation);
+        if (!IsAutocommit)
+        {
+            _missingCopies.Clear();
+        }
+        else if (
+            single is not null
+            && response.Failure is { } failure
+            && (failure.Code != ResultCode.Error || !Memory.IsCarried || failure.Item < 0)
+        )
+        {
+            // SQLite would have run the statement, unless the error is in the SQL itself.
+            _missingCopies.RecordFailure(single);
+        }
+
+        return response;
+    }
+
+    // Rejects the calls whose values can't be exact without the connection's state.
+    private SqlFailure? ValidateCounters(ConnectionStatement[] statements) =>
+        Memory.IsCarried ? null
+        : CounterCalls.FindUse(statements, CounterFunctions.TotalChanges) is var (item, _)
+            ? new SqlFailure(
+                item,
+                ResultCode.Authorization,
+                "total_changes() is not supported until all nodes are upgraded and use effects replication; "
+                    + "add up the results of changes() instead"
+            )
+        : database.Machine is { SqlRulesVersion: < 3 }
+        && Memory.State.LastRowId != 0
+        && CounterCalls.FindUse(statements, CounterFunctions.LastRowId) is var (at, _)
+        && CounterCalls.InsertsSeveralRows(statements[at])
+            ? new SqlFailure(
+                at,
+                ResultCode.Authorization,
+                "last_insert_rowid() is not available in this statement until all nodes are upgraded; "
+                    + "pass the rowid that the INSERT returned instead"
+            )
+        : null;
+}

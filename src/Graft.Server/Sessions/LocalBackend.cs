@@ -1,0 +1,77 @@
+using Graft.Sqlite;
+
+namespace Graft.Server;
+
+/// <summary>Runs a connection's requests on this node, with the permissions of an HTTP client.</summary>
+/// <param name="database">The database.</param>
+/// <param name="caller">The user whose permissions apply.</param>
+/// <param name="asker">The client's user name and address. The node shares its resources fairly among these.</param>
+/// <param name="lease">The memory lease for query results. If null, their memory isn't accounted for.</param>
+internal sealed class LocalBackend(
+    ISqlDatabase database,
+    Caller caller,
+    (string User, string Address) asker,
+    ResponseMemoryLease? lease
+) : ISqlBackend
+{
+    /// <summary>SQLite's words for a write by another connection after the transaction began reading.</summary>
+    public string ConflictPrefix => "database is locked: ";
+
+    public async ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation)
+    {
+        if (Authorize(RequiredPermission.Reading) is { } denied)
+        {
+            return new SqlResponse(denied);
+        }
+
+        // Limit only the result's size, not its rows, because Hrana gives clients no way to raise a row limit.
+        query = query with { User = caller.AccountName, Asker = asker, RowsMax = int.MaxValue };
+        if (isStreamed)
+        {
+            query = query with { AnswerBytesMax = int.MaxValue };
+            SqlStream stream = await database.StreamAsync(query, ReadConsistency.Linearizable, default, cancellation);
+            return await SqlResponse.ReadAsync(stream, cancellation);
+        }
+
+        SqlRead read = lease is not null
+            ? await lease.ReadAsync(database, query, cancellation)
+            : await database.QueryAsync(
+                query,
+                () => query.AnswerBytesMax,
+                ReadConsistency.Linearizable,
+                default,
+                cancellation
+            );
+        return new SqlResponse(read.Answer);
+    }
+
+    public async ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        request = request with { User = caller.UserOfWrites, Sender = caller.Sender };
+        return Authorize(RequiredPermission.Writing) ?? (await database.ExecuteOnceAsync(request, cancellation)).Answer;
+    }
+
+    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
+        database.BeginAsync(
+            options with
+            {
+                User = caller.UserOfWrites,
+                Sender = caller.Sender,
+                Asker = asker,
+            },
+            cancellation
+        );
+
+    private SqlAnswer? Authorize(RequiredPermission needs) =>
+        caller.Lacks(needs) is { } permission
+            ? new SqlAnswer(
+                [],
+                0,
+                new SqlFailure(
+                    SqlFailure.OfRequest,
+                    ResultCode.Authorization,
+                    $"{caller.Name} lacks the permission {permission}"
+                )
+            )
+            : null;
+}

@@ -1,0 +1,149 @@
+namespace Graft.Sqlite;
+
+/// <summary>Runs a connection's statements outside a transaction, as a query or as a replicated write.</summary>
+internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory memory)
+{
+    private const int AttemptsMax = 20;
+
+    internal async ValueTask<SqlResponse> ExecuteAsync(
+        IReadOnlyList<ConnectionStatement> statements,
+        ExecutionOptions options,
+        CancellationToken cancellation
+    )
+    {
+        PragmaFlags before = memory.Pragmas;
+        SqlResponse response = await TryQueryAsync(statements, options, cancellation)
+            ?? await WriteAsync(statements, options, cancellation);
+        if (response.Failure is not null)
+        {
+            // A failed migration must not leave foreign keys off.
+            memory.Pragmas = before;
+        }
+
+        // SQLite resets this setting at the end of every transaction, including an implicit one.
+        if (response.First.Refusal is null && !statements.All(static each => ConnectionPragmas.IsSetting(each.Info)))
+        {
+            memory.Pragmas &= ~PragmaFlags.DeferForeignKeys;
+        }
+
+        return response;
+    }
+
+    // Guessing from the keywords is safe, because a query rejects any statement that writes.
+    private async ValueTask<SqlResponse?> TryQueryAsync(
+        IReadOnlyList<ConnectionStatement> statements,
+        ExecutionOptions options,
+        CancellationToken cancellation
+    )
+    {
+        if (
+            statements.Any(static each =>
+                each.Info.Writes || ConnectionPragmas.IsSet(each.Info) || each.Statement.ExpectedRowCount is not null
+            )
+        )
+        {
+            return null;
+        }
+
+        SqlResponse response = await memory.ExchangeAsync(
+            statements,
+            isInTransaction: false,
+            isFirst: true,
+            (sent, state) =>
+                backend.QueryAsync(
+                    new SqlQuery(sent) { Connection = state },
+                    options.HasFlag(ExecutionOptions.Streamed),
+                    cancellation
+                )
+        );
+        bool needsWriter =
+            response.Failure is { Item: >= 0 } failure
+            && (
+                ResultCode.Primary(failure.Code) == ResultCode.ReadOnly
+                || (failure.Code == ResultCode.Authorization && statements[failure.Item].Info.HasArgument)
+            );
+        await (needsWriter ? response.DiscardAsync() : default);
+        return needsWriter ? null : response;
+    }
+
+    private async ValueTask<SqlResponse> WriteAsync(
+        IReadOnlyList<ConnectionStatement> statements,
+        ExecutionOptions options,
+        CancellationToken cancellation
+    )
+    {
+        // VACUUM must be alone in its request, and depends on no other part of the state.
+        if (
+            statements is [{ Info.Kind: StatementKind.Vacuum } vacuum]
+            && !memory.Pragmas.HasFlag(PragmaFlags.QueryOnly)
+        )
+        {
+            return await SendAsync(new SqlRequest([vacuum.Statement]), cancellation);
+        }
+
+        ConnectionStatement[] pragmas = memory.PragmasSince(PragmaFlags.None);
+        SqlResponse response = await memory.ExchangeAsync(
+            [.. pragmas, .. statements],
+            isInTransaction: false,
+            isFirst: true,
+            async (sent, state) =>
+            {
+                var request = new SqlRequest(sent)
+                {
+                    AllOrNothing = options.HasFlag(ExecutionOptions.Atomic),
+                    AnswerBytesMax = SqlFormat.CommandAnswerBytesMax,
+                    Connection = state,
+                };
+                try
+                {
+                    return await SendAsync(request, cancellation);
+                }
+                catch (UnknownOutcomeException)
+                {
+                    memory.LostCounters = CounterFunctions.All;
+                    memory.IsTemporaryLost =
+                        state.HasTemporary || statements.Any(static each => each.Info.CreatesTemporary);
+                    throw;
+                }
+            }
+        );
+
+        // A transaction would ignore a statement that switches foreign keys.
+        return response.First.Refusal is { Code: ResultCode.TooBig }
+            && statements.All(static each => each.Info.ForeignKeys is null)
+                ? await WriteInTransactionAsync(statements, options, cancellation)
+            : pragmas.Length == 0 ? response
+            : response.Slice(pragmas.Length, statements.Count);
+    }
+
+    // The maximum step budget queues a request with the other expensive writes, so try the default budget first.
+    private async ValueTask<SqlResponse> SendAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        SqlAnswer answer = await backend.WriteAsync(request, cancellation);
+        return new SqlResponse(
+            answer.Refusal is { Code: ResultCode.Interrupt }
+                ? await backend.WriteAsync(request with { StepBudget = SqlRequest.StepBudgetMax }, cancellation)
+                : answer
+        );
+    }
+
+    // An interactive transaction can return a larger result than the log allows.
+    private async ValueTask<SqlResponse> WriteInTransactionAsync(
+        IReadOnlyList<ConnectionStatement> statements,
+        ExecutionOptions options,
+        CancellationToken cancellation
+    )
+    {
+        ConnectionState before = memory.State;
+        for (int attempt = 1; ; attempt++)
+        {
+            var transaction = new NodeTransaction(backend, memory, TransactionMode.Immediate);
+            SqlResponse response = await transaction.ExecuteAndCommitAsync(statements, options, cancellation);
+            memory.State = response.First.Refusal is null ? memory.State : before;
+            if (response.First.Refusal is not { Code: ResultCode.BusySnapshot } || attempt == AttemptsMax)
+            {
+                return response;
+            }
+        }
+    }
+}

@@ -1,0 +1,19 @@
+namespace Graft.Sqlite;
+
+/// <summary>How a <see cref="SqlConnection"/> runs the statements of one request.</summary>
+[Flags]
+internal enum ExecutionOptions
+{
+    None = 0,
+
+    /// <summary>Outside a transaction, an error rolls back all of the statements.</summary>
+    Atomic = 1,
+
+    /// <summary>
+    /// Inside a transaction, an error rolls back all of the statements, and the transaction continues.
+    /// </summary>
+    AtomicInTransaction = 2,
+
+    /// <summary>The response may have any size, and arrives in chunks.</summary>
+    Streamed = 4,
+}

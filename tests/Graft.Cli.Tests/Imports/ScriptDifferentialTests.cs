@@ -1,0 +1,103 @@
+using Graft.Sqlite;
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>The shell, <c>graft command</c> and SQL imports run a script as plain SQLite does.</summary>
+public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture<ImportServer>
+{
+    private const string Plain = ".mode list\n.headers off\n";
+
+    [Fact]
+    public async Task The_shell_prints_the_results_and_errors_of_SQLite()
+    {
+        foreach (int seed in ConnectionScript.Seeds)
+        {
+            var script = ConnectionScript.Generate(seed, ServerReplication.Mode);
+            await server.WriteAsync(ConnectionScript.Reset);
+
+            TestTerminal shell = await server.ShellAsync(FailureCode.Sql, $"{Plain}.bail off\n{script.Text}");
+
+            Assert.Equal(
+                script.Outcomes.Where(ConnectionScript.IsError),
+                shell
+                    .Error.Split('\n')
+                    .Where(ConnectionScript.IsError)
+                    .Select(static line => line.Split('[')[0].TrimEnd())
+            );
+            Assert.Equal(
+                script.Outcomes.Where(static each => each.Length > 0 && !ConnectionScript.IsError(each)),
+                shell.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            );
+            await AssertContentsAsync(script);
+        }
+    }
+
+    [Theory]
+    [InlineData("command")]
+    [InlineData("import")]
+    public async Task A_file_leaves_the_contents_that_SQLite_does(string verb)
+    {
+        foreach (int seed in ConnectionScript.Seeds)
+        {
+            await CompareAsync(verb, ConnectionScript.Generate(seed, ServerReplication.Mode, isUnit: true));
+        }
+    }
+
+    [Theory]
+    [InlineData("sql", false)]
+    [InlineData("sql", true)]
+    [InlineData("import", true)]
+    public async Task A_script_keeps_a_large_temporary_table_across_commits(string verb, bool isInTransaction)
+    {
+        Assert.SkipWhen(ServerReplication.Mode != ReplicationMode.Effects, "Needs temporary tables.");
+
+        await CompareAsync(verb, ConnectionScript.WithLargeTemporary(isInTransaction));
+    }
+
+    [Fact]
+    public async Task A_script_that_fails_while_rows_are_in_a_large_temporary_table_loses_none()
+    {
+        Assert.SkipWhen(ServerReplication.Mode != ReplicationMode.Effects, "Needs temporary tables.");
+        List<string> statements = ConnectionScript.WithLargeTemporary(isInTransaction: true).Statements;
+        await server.WriteAsync(ConnectionScript.Reset);
+
+        TestTerminal shell = await server.ShellAsync(
+            FailureCode.Sql,
+            $"{string.Join(';', statements[..5])}; SELECT x;"
+        );
+
+        Assert.Contains("which was rolled back", shell.Talk, StringComparison.Ordinal);
+        await AssertContentsAsync(ConnectionScript.Of(statements[..1]));
+    }
+
+    [Fact]
+    public Task An_import_keeps_counters_and_pragmas_between_its_requests() =>
+        CompareAsync(
+            "import",
+            ConnectionScript.Of([
+                "PRAGMA recursive_triggers=ON",
+                "INSERT INTO p VALUES (1, 0), (3, 0), (5, 0), (8, 0)",
+                .. Enumerable.Repeat("SELECT 1", 2000),
+                "INSERT INTO log VALUES (last_insert_rowid(), changes())",
+                "DELETE FROM p WHERE id = 1",
+            ])
+        );
+
+    private async Task CompareAsync(string verb, ConnectionScript script)
+    {
+        await server.WriteAsync(ConnectionScript.Reset);
+        string file = await server.SaveAsync("script.sql", script.Text);
+        await server.RunAsync(
+            0,
+            verb == "command" ? [verb, "-f", file] : [verb, verb == "sql" ? $".read {file}" : file]
+        );
+        await AssertContentsAsync(script);
+    }
+
+    private async Task AssertContentsAsync(ConnectionScript script)
+    {
+        string contents = (await server.ShellAsync(Plain + ConnectionScript.ContentsQuery)).TrimEnd('\n');
+        Assert.True(script.Contents == contents, $"{script.Text}SQLite: {script.Contents}\nGraft: {contents}");
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text.Json.Nodes;
+using Graft.Sqlite;
+using Graft.Testing;
+using Graft.TestServer;
+
+namespace Graft.Data.Tests;
+
+/// <summary>ADO.NET connections and libSQL streams give the results, errors and contents of plain SQLite.</summary>
+public sealed class ConnectionDifferentialTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(ReplicationMode.Effects, false)]
+    [InlineData(ReplicationMode.Effects, true)]
+    [InlineData(ReplicationMode.Statements, false)]
+    [InlineData(ReplicationMode.Statements, true)]
+    public async Task Scripts_have_the_same_outcomes_as_in_SQLite(ReplicationMode mode, bool isLibsql)
+    {
+        await using GraftTestServer server = await GraftTestServer.StartAsync(
+            new GraftTestServerOptions { Configure = options => options.Replication = mode },
+            Token
+        );
+        using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
+
+        foreach (int seed in ConnectionScript.Seeds)
+        {
+            await CompareAsync(ConnectionScript.Generate(seed, mode), isWhole: false);
+            await CompareAsync(ConnectionScript.Generate(seed, mode, isUnit: true), isWhole: true);
+        }
+
+        if (mode == ReplicationMode.Effects)
+        {
+            await CompareAsync(ConnectionScript.WithLargeTemporary(isInTransaction: isLibsql), isWhole: true);
+        }
+
+        async Task CompareAsync(ConnectionScript script, bool isWhole)
+        {
+            await using var other = new GraftConnection($"{server.ConnectionString};Default Timeout=0");
+            await using var connection = new GraftConnection(other.ConnectionString);
+            await other.OpenAsync(Token);
+            await connection.OpenAsync(Token);
+            await other.SendAsync(ConnectionScript.Reset, Token);
+            var stream = new LibsqlStream(http, new Uri($"http://{server.Server.Address}/v2/pipeline"));
+            Task<string> RunAsync(string sql) => isLibsql ? stream.SendAsync(sql, isWhole) : SendAsync(connection, sql);
+
+            if (isWhole)
+            {
+                string outcome = await RunAsync(script.Text);
+                Assert.False(ConnectionScript.IsError(outcome), script.Text + outcome);
+            }
+            else
+            {
+                await script.CompareAsync(RunAsync);
+            }
+
+            string contents = await SendAsync(other, ConnectionScript.ContentsQuery);
+            Assert.True(script.Contents == contents, $"{script.Text}SQLite: {script.Contents}\nGraft: {contents}");
+        }
+    }
+
+    private static async Task<string> SendAsync(GraftConnection connection, string sql)
+    {
+        try
+        {
+            return $"{await connection.FetchAsync(sql, Token)}";
+        }
+        catch (GraftSqlException failed)
+        {
+            return ConnectionScript.Error + failed.Message.Split('\'', 2)[1][..^2];
+        }
+    }
+
+    private sealed class LibsqlStream(HttpClient http, Uri address)
+    {
+        private string? _baton;
+
+        internal async Task<string> SendAsync(string sql, bool isScript)
+        {
+            JsonObject request = isScript
+                ? new() { ["type"] = "sequence", ["sql"] = sql }
+                : new()
+                {
+                    ["type"] = "execute",
+                    ["stmt"] = new JsonObject { ["sql"] = sql },
+                };
+            var body = new JsonObject { ["baton"] = _baton, ["requests"] = new JsonArray(request) };
+            using var content = new StringContent(body.ToJsonString(), null, "application/json");
+            using HttpResponseMessage response = await http.PostAsync(address, content, Token);
+            JsonNode reply = JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!;
+            _baton = (string?)reply["baton"];
+            JsonNode result = reply["results"]![0]!;
+            return result["error"] is { } error
+                ? ConnectionScript.Error + (string?)error["message"]
+                : $"{result["response"]!["result"]?["rows"]!.AsArray().LastOrDefault()?[0]!["value"]}";
+        }
+    }
+}
