@@ -27,6 +27,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.KeepsReplacedState => _keepsReplaced && _services.Files.KeepsReplaced;
 
+    /// <summary>The writes, queries and transactions that are running on this node.</summary>
+    internal ActivityMonitor Activity => _services.Queries.Activity;
+
     /// <summary>The last committed execution; the default value under statement replication. Thread-safe.</summary>
     internal ExecutionId LastExecution => (_replica as EffectsReplica)?.LastExecution ?? default;
 
@@ -88,6 +91,16 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.NeedsIndex(ReadOnlyMemory<byte> command) => SqlExecutors.NeedsIndex(command);
 
+    bool IExecutingStateMachine.IsBackground(ReadOnlyMemory<byte> command) =>
+        SqlCommandCodec.PeekKind(command)
+            is SqlCommandKind.ExpireChanges
+                or SqlCommandKind.Webhooks
+                or SqlCommandKind.Agree
+                or SqlCommandKind.Offer
+                or SqlCommandKind.Renew;
+
+    void IExecutingStateMachine.ReportWaiters(bool hasAny) => Activity.SetQueuedWrites(hasAny);
+
     bool IExecutingStateMachine.CommitsSlowly(ReadOnlySpan<byte> effects) => SqlEffects.NeedsFlush(effects);
 
     ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax) =>
@@ -111,6 +124,8 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             ReportDamage = damage => effects?.ReportDamage(damage),
             Inline = _services.Options.Inline,
             Time = _services.Time,
+            Activity = Activity,
+            InitialSettings = _services.Options.InitialSettings,
             Space = _services.Space,
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,

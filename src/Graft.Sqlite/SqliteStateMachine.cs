@@ -94,6 +94,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             ? new SqlRequest([.. statements.Select(static sql => new SqlStatement(sql))])
             {
                 StepBudget = SqlRequest.StepBudgetMax,
+                TimeLimit = WriteAllowance.TimeMax,
             }
             : null;
 

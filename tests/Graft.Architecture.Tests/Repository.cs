@@ -336,6 +336,7 @@ internal static class Repository
             "Native",
             "Engines",
             "Failures",
+            "Activity",
             "Vfs",
             "Schema",
             "Metering",

@@ -71,6 +71,9 @@ internal sealed class TestDatabase : IAsyncDisposable
             Inline = true,
             Time = new Graft.Tests.Support.VirtualTime(),
             DigestBytesPerSecond = long.MaxValue,
+
+            // The same tests run in both replication modes, so both must use step budgets.
+            InitialSettings = ClusterSettings.Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero),
         };
         var made = new TestDatabase(root, change?.Invoke(options) ?? options, agrees);
         await made.OpenMachineAsync();

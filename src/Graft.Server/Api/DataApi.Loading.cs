@@ -23,7 +23,7 @@ internal sealed partial class DataApi
             throw new RequestRefusedException("no statements");
         }
 
-        long budget = BudgetOf(exchange, LoadSteps);
+        long budget = LoadBudgetOf(exchange);
         if (!database.SwitchesForeignKeys && text.StartsWith(DumpHead, StringComparison.Ordinal))
         {
             text = LoadHead + text[DumpHead.Length..];
@@ -52,7 +52,7 @@ internal sealed partial class DataApi
     /// <param name="progress">Receives replication progress.</param>
     internal async Task LoadTextAsync(RequestContext exchange, Stream file, TimeSpan lifetime, LoadProgress progress)
     {
-        long budget = BudgetOf(exchange, LoadSteps);
+        long budget = LoadBudgetOf(exchange);
         WriteOptions options = WriteOptionsOf(exchange);
         ThrowIfTooLong(exchange.Request.ContentLength ?? 0);
         await CopyTextAsync(
@@ -240,4 +240,11 @@ internal sealed partial class DataApi
             }
             : answer;
     }
+
+    private static long LoadBudgetOf(RequestContext exchange) =>
+        exchange.Parameters.Has("time_limit")
+            ? throw new RequestRefusedException(
+                "a load doesn't support time_limit; raise the cluster setting write-time-limit instead"
+            )
+            : BudgetOf(exchange, LoadSteps);
 }

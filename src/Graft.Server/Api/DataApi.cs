@@ -170,6 +170,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted);
         deadline.CancelAfter(exchange.Timeout);
+        database.Machine?.Activity.AddWaiters(1);
         try
         {
             await _longWrites.EnterAsync(exchange.Asker, deadline.Token);
@@ -177,6 +178,10 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         catch (OperationCanceledException) when (!exchange.Aborted.IsCancellationRequested)
         {
             throw new OverloadedException("timed out waiting for other long-running writes to finish", QueuePause);
+        }
+        finally
+        {
+            database.Machine?.Activity.AddWaiters(-1);
         }
     }
 
@@ -469,6 +474,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             BindStrictly = exchange.Parameters.Has("strict"),
             User = exchange.Caller.UserOfWrites,
             Sender = exchange.Caller.Sender,
+            TimeLimit = exchange.Parameters.TimeLimit(),
 
             // Don't limit the response size: each INSERT returns a separate result, and requests with tens of thousands
             // of them are common.

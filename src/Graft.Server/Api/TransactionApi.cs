@@ -233,6 +233,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             Sender = exchange.Caller.Sender,
             Asker = exchange.Asker,
             IsReadOnly = parameters.Has("readonly"),
+            TimeLimit = parameters.TimeLimit(),
 
             // A thread that serves inline has read an HTTP/1.1 request, so no other request is in progress on that
             // connection and the thread may be blocked.

@@ -42,6 +42,9 @@ internal sealed class ExpensiveWriteScheduler(
     // Whether an ordinary write has arrived since the last delay.
     private volatile bool _othersWrite;
 
+    /// <summary>Counts the writes that wait here toward the running write's time limit.</summary>
+    internal ActivityMonitor? Activity { get; init; }
+
     public bool Needs(ReadOnlyMemory<byte> command)
     {
         long steps = SqlWire.StepBudgetOf(command, out LogIndex parts, out bool isCheap);
@@ -66,6 +69,7 @@ internal sealed class ExpensiveWriteScheduler(
     {
         using var deadline = new CancellationTokenSource(wait > TimeSpan.Zero ? wait : timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        Activity?.AddWaiters(1);
         try
         {
             await _turns.EnterAsync(NameOf(caller), either.Token);
@@ -73,6 +77,10 @@ internal sealed class ExpensiveWriteScheduler(
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new OverloadedException("timed out waiting for other long-running writes to finish", Pause);
+        }
+        finally
+        {
+            Activity?.AddWaiters(-1);
         }
 
         bool isUsual =

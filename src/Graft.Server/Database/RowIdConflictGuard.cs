@@ -23,6 +23,7 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
     internal bool ShouldHandle(SqlRequest request, WriteOptions options) =>
         options is { Session: 0, IsLocalOnly: false }
         && request.StepBudget <= SqlRequest.DefaultStepBudget
+        && request.TimeLimit == TimeSpan.Zero
         && database.Machine.MayTakeOpenIds(request);
 
     /// <summary>
@@ -83,7 +84,9 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
             {
                 User = request.User,
                 Sender = request.Sender,
-                StepBudget = request.StepBudget,
+
+                // A time limit would replace the default budget. A long insert must run only once, as a plain write.
+                StepBudget = Math.Min(request.StepBudget, SqlRequest.DefaultStepBudget - SqlFormat.StepsPerUnit),
             };
             await using SqlTransaction transaction = await database.BeginAsync(
                 options,
@@ -100,6 +103,10 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
             sent = answer;
             var commit = new WriteOptions { Timeout = deadline.Left };
             return new SqlWritten(answer, await transaction.CommitAsync(commit, cancellation));
+        }
+        catch (TransactionRefusedException stopped) when (stopped.Failure.Code == ResultCode.Abort)
+        {
+            return new SqlWritten(new SqlAnswer([], 0, stopped.Failure), default);
         }
         catch (GraftException failed) when (sent is null || failed is TransactionRefusedException)
         {

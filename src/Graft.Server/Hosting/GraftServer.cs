@@ -161,7 +161,10 @@ public sealed partial class GraftServer : IAsyncDisposable
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
-            Turns = new ExpensiveWriteScheduler(machine.TookLong, options.DefaultTimeout, TimeProvider.System),
+            Turns = new ExpensiveWriteScheduler(machine.TookLong, options.DefaultTimeout, TimeProvider.System)
+            {
+                Activity = machine.Activity,
+            },
             Parts = parts,
         };
         GraftServer server;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -9,7 +10,14 @@ namespace Graft.Server;
 /// </remarks>
 internal sealed class QueryParameters
 {
-    private static readonly string[] Durations = ["timeout", "freshness", "db_timeout", "linearizable_timeout"];
+    private static readonly string[] Durations =
+    [
+        "timeout",
+        "freshness",
+        "db_timeout",
+        "linearizable_timeout",
+        "time_limit",
+    ];
     private static readonly string[] Integers = ["retries", "trailing_logs"];
     private static readonly string[] Counts =
     [
@@ -50,6 +58,14 @@ internal sealed class QueryParameters
     }
 
     internal bool Has(string name) => _values.ContainsKey(name);
+
+    /// <summary>Returns the time for which a write asks to keep other writes waiting; zero if absent.</summary>
+    /// <exception cref="RequestRefusedException">The value is invalid.</exception>
+    internal TimeSpan TimeLimit() =>
+        !Has("time_limit") ? TimeSpan.Zero
+        : Has("step_budget") ? throw new RequestRefusedException("use either time_limit or step_budget, not both")
+        : Duration("time_limit") is var limit && limit > TimeSpan.Zero && limit <= WriteAllowance.TimeMax ? limit
+        : throw new RequestRefusedException("time_limit must be positive and at most 1h");
 
     /// <summary>Returns a parameter's value, or null if it is absent.</summary>
     internal string? Find(string name) => _values.GetValueOrDefault(name);

@@ -70,7 +70,7 @@ internal readonly record struct RemoteCall(
     {
         using var writer = new SqlByteWriter();
         writer.Write((byte)((options.IsReadOnly ? ReadOnly : 0) | (options.ForeignKeysOff ? ForeignKeysOff : 0)));
-        writer.WriteNumber(Math.Max(0, options.StepBudget));
+        writer.WriteNumber(WriteAllowance.Encode(options.StepBudget, options.TimeLimit));
         writer.WriteNumber(Math.Max(0, (long)options.IdleMax.TotalMilliseconds));
         writer.WriteNumber(Math.Max(0, (long)options.LifeMax.TotalMilliseconds));
         first.CopyTo(writer.Take(first.Length));
@@ -94,7 +94,7 @@ internal readonly record struct RemoteCall(
             IsCommittedElsewhere = true,
         };
         first = reader.Rest;
-        return options;
+        return options with { TimeLimit = WriteAllowance.TimeOf(options.StepBudget) };
     }
 
     /// <summary>Encodes a successful response.</summary>

@@ -37,6 +37,9 @@ public sealed record SqlTransactionOptions
     /// </summary>
     public long StepBudget { get; init; } = SqlRequest.DefaultStepBudget;
 
+    /// <summary>More time for the statements and their commit, as in <see cref="SqlRequest.TimeLimit"/>.</summary>
+    public TimeSpan TimeLimit { get; init; }
+
     /// <summary>
     /// The idle timeout. The transaction is rolled back if no statement arrives for this long.
     /// </summary>

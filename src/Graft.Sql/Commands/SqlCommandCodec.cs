@@ -24,7 +24,7 @@ internal static class SqlCommandCodec
         SqlFormat.CheckAtLeast(request.StepBudget, SqlFormat.StepsPerUnit);
         SqlFormat.CheckAtLeast(request.AnswerBytesMax, SqlFormat.AnswerBytesMin);
         bool isVacuum = request.Statements is [{ Parameters.Count: 0, IsVacuum: true }];
-        long units = 1 + ((Math.Min(request.StepBudget, SqlRequest.StepBudgetMax) - 1) / SqlFormat.StepsPerUnit);
+        long units = 1 + ((WriteAllowance.Encode(request.StepBudget, request.TimeLimit) - 1) / SqlFormat.StepsPerUnit);
         int size =
             (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
             + (isVacuum ? 2 : 3 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(request.AnswerBytesMax));
@@ -284,6 +284,7 @@ internal static class SqlCommandCodec
         )
         {
             ExpectsRowCounts = hasRowCounts,
+            TimeLimit = WriteAllowance.TimeOf(units * SqlFormat.StepsPerUnit),
         };
     }
 
@@ -304,6 +305,7 @@ internal static class SqlCommandCodec
                     AllOrNothing = head.AllOrNothing,
                     BindStrictly = head.BindStrictly,
                     StepBudget = head.StepBudget,
+                    TimeLimit = head.TimeLimit,
                     AnswerBytesMax = head.AnswerBytesMax,
                     Connection = connection,
                 };

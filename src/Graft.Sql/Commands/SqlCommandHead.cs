@@ -15,6 +15,9 @@ internal readonly record struct SqlCommandHead(
     int AnswerBytesMax
 )
 {
+    /// <inheritdoc cref="SqlRequest.TimeLimit"/>
+    internal TimeSpan TimeLimit { get; init; }
+
     /// <summary>Whether the items specify expected row counts, which implies all-or-nothing.</summary>
     internal bool ExpectsRowCounts { get; init; }
 }

@@ -52,11 +52,18 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
 
     /// <summary>
     /// The total number of SQLite virtual machine steps that the statements may use. Must be at least 1,000, is rounded
-    /// up to a multiple of 1,000, and is capped at <see cref="StepBudgetMax"/>. The budget replaces a time limit, which
-    /// would stop each execution of the same request at a different point. A step with values over 4 KiB counts several
-    /// times, and long SQL texts, deeply nested views and schema changes also cost steps.
+    /// up to a multiple of 1,000, and is capped at <see cref="StepBudgetMax"/>. A step with values over 4 KiB counts
+    /// several times, and long SQL texts, deeply nested views and schema changes also cost steps. If the cluster has a
+    /// <see cref="ClusterSetting.WriteTimeLimit"/>, that limit replaces the default and the maximum budget.
     /// </summary>
     public long StepBudget { get; init; } = DefaultStepBudget;
+
+    /// <summary>
+    /// How long the request may keep other writes waiting, if it needs more than the cluster's
+    /// <see cref="ClusterSetting.WriteTimeLimit"/>. At most one hour. Can't be combined with a custom
+    /// <see cref="StepBudget"/>. A cluster without a time limit grants <see cref="StepBudgetMax"/> instead.
+    /// </summary>
+    public TimeSpan TimeLimit { get; init; }
 
     /// <summary>
     /// The maximum result size, in bytes. A larger result rolls back the request with an error. Must be at least 256,

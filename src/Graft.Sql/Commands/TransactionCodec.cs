@@ -45,7 +45,7 @@ internal static class TransactionCodec
         );
         writer.WriteInt64(head.Time.ToUnixTimeMilliseconds());
         writer.WriteInt64(unchecked((long)head.Seed));
-        writer.WriteNumber(Units(head.StepBudget));
+        writer.WriteNumber(WriteAllowance.Encode(Budget(head.StepBudget), head.TimeLimit) / SqlFormat.StepsPerUnit);
         writer.WriteNumber(calls.Count);
         foreach (TransactionCall call in calls)
         {
@@ -174,15 +174,19 @@ internal static class TransactionCodec
         }
 
         ulong seed = unchecked((ulong)reader.ReadInt64("the seed of a transaction"));
-        long units = reader.ReadNumber("a step budget", 1, UnitsMax);
+
+        // Requests for more time arrived in the same rule set as cheap commits.
+        long unitsMax = UnitsMax + (allowsCheap ? (long)WriteAllowance.TimeMax.TotalSeconds : 0);
+        long steps = reader.ReadNumber("a step budget", 1, unitsMax) * SqlFormat.StepsPerUnit;
         head = new TransactionHead(
             DateTimeOffset.FromUnixTimeMilliseconds(time),
             seed,
-            units * SqlFormat.StepsPerUnit,
+            Budget(steps),
             (flags & ForeignKeysOff) != 0
         )
         {
             IsCheap = (flags & IsCheap) != 0,
+            TimeLimit = WriteAllowance.TimeOf(steps),
         };
         return reader;
     }

@@ -12,6 +12,9 @@ namespace Graft.Sqlite;
 /// </param>
 internal readonly record struct TransactionHead(DateTimeOffset Time, ulong Seed, long StepBudget, bool ForeignKeysOff)
 {
+    /// <inheritdoc cref="SqlRequest.TimeLimit"/>
+    internal TimeSpan TimeLimit { get; init; }
+
     /// <summary>The user whose permissions apply at commit, or null for full access.</summary>
     internal string? User { get; init; }
 

@@ -220,7 +220,7 @@ internal sealed partial class EntryExecutor
             else if (session.Hooks.WasInterrupted || session.Functions.IsOverBudget || _meter.IsSpent)
             {
                 _meter.Spend();
-                EndRefused(statement, ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
+                EndRefused(statement, ResultCode.Interrupt, session.Limits.OverBudget(_head.StepBudget));
             }
             else if (code != ResultCode.Done)
             {

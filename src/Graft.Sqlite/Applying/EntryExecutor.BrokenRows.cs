@@ -91,7 +91,7 @@ internal sealed partial class EntryExecutor
                 ReadRows(reference.Broken, row =>
                 {
                     PayForHash(row, table.KeyColumns + reference.Count);
-                    _meter.Pay(BrokenRows.StepsEach);
+                    _meter.PayRetained(BrokenRows.StepsEach);
                     onViolation(
                         folded,
                         new ForeignKeyViolation(

@@ -75,8 +75,11 @@ internal sealed partial class EntryExecutor
             BindStrictly: false,
             head.StepBudget,
             SqlFormat.CommandAnswerBytesMax
-        );
-        Begin(new AppliedAt(default, head.Time, head.Seed), _calls.Skipped);
+        )
+        {
+            TimeLimit = head.TimeLimit,
+        };
+        Begin(new AppliedAt(default, head.Time, head.Seed), _calls.Skipped, isReplay: !IsForked);
         (_calls.AreOpen, _inTransaction, _authorizer.IsInteractive, _calls.Ids) = (true, true, true, head.Ids);
         session.Hooks.Ids?.BeginTransaction();
         _foreignKeys.MayBeBroken &= isAgain;

@@ -41,14 +41,14 @@ internal sealed partial class EntryExecutor
 
     private bool Pay(long steps)
     {
-        _meter.Pay(steps);
+        _meter.PayAtOnce(steps);
         if (!_meter.IsSpent)
         {
             return true;
         }
 
         _meter.Spend();
-        Refuse(ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
+        Refuse(ResultCode.Interrupt, session.Limits.OverBudget(_head.StepBudget));
         return false;
     }
 

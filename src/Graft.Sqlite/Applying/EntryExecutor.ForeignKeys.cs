@@ -202,7 +202,7 @@ internal sealed partial class EntryExecutor
         if (wasInterrupted || _meter.IsSpent)
         {
             _meter.Spend();
-            Refuse(ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
+            Refuse(ResultCode.Interrupt, session.Limits.OverBudget(_head.StepBudget));
             return null;
         }
 

@@ -29,7 +29,8 @@ internal sealed partial class EntryExecutor
             long left = _meter.StepsLeft(level) * share;
             statement.ResetSteps();
             session.LimitValues(valueBytesMax);
-            session.Functions.Begin(_meter.Left);
+            session.LimitPatterns(WriteLimits.PatternBytesFor(valueBytesMax));
+            session.Functions.Begin(_meter.Left, _meter.LeftAtOnce);
             session.Functions.Vectors?.Write = statement;
             session.Functions.Recorded.IsOn =
                 _calls.AreOpen && session.Functions.Recorded.AreSupported && statement.IsReadOnly;
@@ -68,6 +69,7 @@ internal sealed partial class EntryExecutor
             session.Functions.End();
             session.Functions.Vectors?.Write = null;
             session.LimitValues(FixedSettings.ValueBytesMax);
+            session.LimitPatterns(FixedSettings.PatternBytesMax);
             _authorizer.IsTrusted = true;
             _meter.PaySteps((statement.Steps + StepsOfCheck(statement)) / share, level);
             _meter.Pay(session.Functions.Paid);

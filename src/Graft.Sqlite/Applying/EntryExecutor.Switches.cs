@@ -77,7 +77,7 @@ internal sealed partial class EntryExecutor
         // Compile the SQL without running it, in order to authorize the statement like any other CREATE VIRTUAL TABLE
         // and to verify that the definition is valid in a schema.
         _authorizer.Rights?.BeginText(row.Sql);
-        _authorizer.BeginPrepare(session.Costs, _meter.Left, [], session.HasOpenForeignKeys());
+        _authorizer.BeginPrepare(session.Costs, _meter.LeftAtOnce, [], session.HasOpenForeignKeys());
         int code = session.Connection.TryPrepare(row.Sql, keep: false, out SqliteStatement? statement, out int used);
         _authorizer.IsTrusted = true;
         statement?.Dispose();

@@ -151,7 +151,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         return _answer.End(0);
     }
 
-    private void Begin(in AppliedAt at, IReadOnlyList<SkippedStatement> skipped)
+    private void Begin(in AppliedAt at, IReadOnlyList<SkippedStatement> skipped, bool isReplay = false)
     {
         session.Vfs.SetTime(at.Time);
         ForgetSwitches();
@@ -170,7 +170,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         _lost = null;
         _refused = null;
         (_ordinal, _item, _changes) = (0, 0, 0);
-        _meter.Begin(_head.StepBudget);
+        _meter.Begin(_head.StepBudget, isTimed: session.Limits.Begin(_head, isReplay));
         _mustRetry = false;
         (_inTransaction, _failed, _sawPragma, _schemaStale) = (false, false, false, false);
     }
@@ -188,6 +188,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
     private bool CanContinue()
     {
         session.ThrowIfFileFailed();
+        session.Connection.ThrowIfStopped();
         return _lost is null && Refusal is null && !_mustRetry && !(_failed && IsAtomic);
     }
 
@@ -296,7 +297,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             SuspendKeysIfRebuilding(sql[at..]);
             _authorizer.BeginPrepare(
                 session.Costs,
-                _meter.Left,
+                _meter.LeftAtOnce,
                 session.Measure.Altered(sql[at..]),
                 session.HasOpenForeignKeys()
             );
@@ -560,7 +561,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         {
             // The budget overrun depends on where the statement was interrupted, so report exactly the budget.
             _meter.Spend();
-            EndRefused(statement, ResultCode.Interrupt, session.Errors.OverBudget(_head.StepBudget));
+            EndRefused(statement, ResultCode.Interrupt, session.Limits.OverBudget(_head.StepBudget));
         }
         else if (code != ResultCode.Done)
         {

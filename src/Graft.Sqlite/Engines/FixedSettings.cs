@@ -33,6 +33,9 @@ internal static class FixedSettings
     /// <summary>SQLite's identifier for the limit on pattern length.</summary>
     internal const int PatternLimit = 8;
 
+    /// <summary>The maximum length of a <c>LIKE</c> or <c>GLOB</c> pattern in a write.</summary>
+    internal const int PatternBytesMax = 50_000;
+
     /// <summary><c>SQLITE_LIMIT_TRIGGER_DEPTH</c>.</summary>
     internal const int TriggerDepthLimit = 10;
 
@@ -77,7 +80,7 @@ internal static class FixedSettings
             (4, 500),
             (6, rules.FunctionArgumentsMax),
             (7, 1),
-            (PatternLimit, 50_000),
+            (PatternLimit, PatternBytesMax),
             (9, 32_766),
             (TriggerDepthLimit, 1_000),
             (11, 0),

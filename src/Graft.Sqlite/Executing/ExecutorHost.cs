@@ -31,6 +31,11 @@ internal sealed class ExecutorHost
 
     internal required TimeProvider Time { get; init; }
 
+    internal required ActivityMonitor Activity { get; init; }
+
+    /// <summary>The settings of a new database.</summary>
+    internal required ClusterSettings InitialSettings { get; init; }
+
     /// <summary>The disk's free space; null if it is not monitored.</summary>
     internal DiskSpace? Space { get; init; }
 

@@ -139,7 +139,14 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         }
 
         InjectFault?.Invoke();
-        byte[] result = connection.Apply(command, at);
+        if (Apply(connection, command, at, out byte[] result) is { } stopped)
+        {
+            // The error is logged, so that a retry of the same write doesn't start the work again.
+            Discard();
+            Files.Replacement.Clear();
+            return Fail(id, command, stopped);
+        }
+
         session.ThrowIfFileFailed();
         InjectFault?.Invoke();
         if (batch.TakeVacuumed() || batch.HasIncoming)
@@ -174,7 +181,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             (ChangesSettings(kind) ? EffectsTraits.ChangesSettings : EffectsTraits.None)
             | (session.SchemaNumber != schemaNumber ? EffectsTraits.ChangesSchema : EffectsTraits.None)
             | (connection.EngineConfig.TakeRefusal() ? EffectsTraits.RejectsEngine : EffectsTraits.None);
-        if (kind == SqlCommandKind.ChangeRetention || session.Temporary.IsUsed)
+        if (kind is SqlCommandKind.ChangeRetention or SqlCommandKind.Setting || session.Temporary.IsUsed)
         {
             // Hooks are installed when a connection opens, and temporary objects end when it closes.
             CloseConnection();
@@ -185,6 +192,29 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             OmitsCommand = kind == SqlCommandKind.LoadPiece && IsBinaryChunk(command),
             EndsExecutor = batch.Successor is not null,
         };
+    }
+
+    // Returns the reason if the command was stopped. The connection is then unusable.
+    private SqlFailure? Apply(
+        ExecutorConnection connection,
+        ReadOnlyMemory<byte> command,
+        in AppliedAt at,
+        out byte[] result
+    )
+    {
+        TrackedWork work = Host.Activity.Track(new RunningWrite(Host.Activity, connection.Session, command));
+        try
+        {
+            result = connection.Apply(command, at);
+        }
+        catch (Exception) when (work.End() is not null)
+        {
+            // The interrupt can hit any statement, including Graft's own and those inside a virtual table.
+            result = [];
+        }
+
+        connection.Session.Limits.End();
+        return work.End();
     }
 
     // A search of the archive needs the SQL in scripts and request parts. Unlike a database file, SQL has no zero

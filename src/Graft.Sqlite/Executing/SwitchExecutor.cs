@@ -123,7 +123,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
                 {
                     copy.Execute(
                         "INSERT INTO _graft_setting(name, value) "
-                            + $"VALUES('{ClusterSettings.RowName}', '{ClusterSettings.Initial.ToText()}')"
+                            + $"VALUES('{ClusterSettings.RowName}', '{Host.InitialSettings.ToText()}')"
                     );
                 }
             }

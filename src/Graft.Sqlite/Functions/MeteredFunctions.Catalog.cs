@@ -21,8 +21,8 @@ internal sealed partial class MeteredFunctions
         ("json_patch", 2, FunctionCost.Product, true),
         ("json_set", -1, FunctionCost.Paths, true),
         ("json_insert", -1, FunctionCost.Paths, true),
-        // The replacements cannot use indexes. Queries keep the built-ins, and rely on a pattern length limit and a
-        // timeout instead.
+        // The replacements cannot use indexes. Queries, and writes with a time limit, keep the built-ins and limit the
+        // pattern's length instead.
         ("like", 2, FunctionCost.Product, false),
         ("like", 3, FunctionCost.Product, false),
         ("glob", 2, FunctionCost.Product, false),

@@ -45,6 +45,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     private GCHandle _self;
     private int _valueBytes;
     private long _left = long.MaxValue;
+    private long _callMax = long.MaxValue;
 
     /// <summary>Replaces the functions on a connection.</summary>
     /// <param name="connection">The connection to register them on.</param>
@@ -79,7 +80,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
         for (int i = 0; i < (library.HasNewerFunctions ? All : Functions).Length; i++)
         {
-            if (!isQuery || All[i].InQueries)
+            if (isQuery ? All[i].InQueries : !IsPatternMatch(i))
             {
                 Register(
                     connection,
@@ -169,6 +170,20 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         }
     }
 
+    /// <summary>
+    /// Also replaces <c>like</c> and <c>glob</c>. SQLite then uses no index for them
+    /// (https://sqlite.org/optoverview.html#the_like_optimization).
+    /// </summary>
+    internal void MeterPatterns(SqliteConnection connection)
+    {
+        foreach (int i in Enumerable.Range(0, Functions.Length).Where(IsPatternMatch))
+        {
+            Register(connection, All[i].Name, All[i].Arguments, i, 0, &Call);
+        }
+    }
+
+    private static bool IsPatternMatch(int function) => All[function].Name is "like" or "glob";
+
     /// <summary>Returns the user data that a function was registered with.</summary>
     internal static nint UserDataOf(nint context) => _anyLibrary!.UserData(context);
 
@@ -177,15 +192,17 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     internal bool TryPay(long steps)
     {
         Paid += steps;
+        _left = steps > _callMax ? 0 : _left;
         IsOverBudget |= Paid > _left;
         return Paid <= _left;
     }
 
-    /// <summary>Sets the budget for the next statement.</summary>
-    internal void Begin(long steps) => (_left, Paid, IsOverBudget) = (steps, 0, false);
+    /// <summary>Sets the budget for the next statement, and for each of its calls.</summary>
+    internal void Begin(long steps, long callMax = long.MaxValue) =>
+        (_left, _callMax, Paid, IsOverBudget) = (steps, callMax, 0, false);
 
     /// <summary>Removes the budget, for Graft's own SQL.</summary>
-    internal void End() => (_left, Recorded.IsOn) = (long.MaxValue, false);
+    internal void End() => (_left, _callMax, Recorded.IsOn) = (long.MaxValue, long.MaxValue, false);
 
     /// <summary>Sets the maximum length of a result.</summary>
     internal void LimitValues(int bytes)
@@ -439,6 +456,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
             return false;
         }
 
+        _left = Recorded.IsFull ? 0 : _left;
         if (!TryPay(Recorded.HashCall(function, count, values)))
         {
             Fail(context, ResultCode.Error, Errors.RecordingOverBudget);

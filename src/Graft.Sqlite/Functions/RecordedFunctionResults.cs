@@ -35,6 +35,9 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
     /// <summary>Whether the running statement may use recorded results.</summary>
     internal bool IsOn { get; set; }
 
+    /// <summary>Whether more was recorded than any step budget allows, as is possible with a time limit.</summary>
+    internal bool IsFull => _written.Length > SqlRequest.StepBudgetMax;
+
     public void Dispose()
     {
         _arguments.Dispose();

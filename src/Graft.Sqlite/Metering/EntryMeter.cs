@@ -16,15 +16,23 @@ internal sealed class EntryMeter
     /// <summary>The maximum total size in bytes of the values that a statement may hold at once.</summary>
     internal const long MemoryBytes = 2L << 30;
 
+    // Takes years to use up, and leaves room for the factors that callers apply.
+    private const long Unlimited = 1L << 55;
+
     private long _budget;
+    private long _total;
+    private long _retained;
 
     /// <summary>The steps used so far.</summary>
     internal long Used { get; private set; }
 
     /// <summary>Whether the budget is exceeded.</summary>
-    internal bool IsSpent => Used > _budget;
+    internal bool IsSpent => Used > _total;
 
-    internal long Left => Math.Max(0, _budget - Used);
+    internal long Left => Math.Max(0, _total - Used);
+
+    /// <summary>The steps available to one compilation or function call, which a time limit can't interrupt.</summary>
+    internal long LeftAtOnce => Math.Min(_budget, Left);
 
     /// <summary>
     /// Returns the maximum length of a string, blob or row at a level: 4 KiB at level 0, and four times as much at each
@@ -53,7 +61,24 @@ internal sealed class EntryMeter
     }
 
     /// <summary>Starts metering an entry.</summary>
-    internal void Begin(long budget) => (_budget, Used) = (budget, 0);
+    /// <param name="budget">The step budget.</param>
+    /// <param name="isTimed">Whether the budget applies only to costs that a time limit doesn't bound.</param>
+    internal void Begin(long budget, bool isTimed) =>
+        (_budget, _total, _retained, Used) = (budget, isTimed ? Unlimited : budget, 0, 0);
+
+    /// <summary>Charges for an operation that can't be interrupted.</summary>
+    internal void PayAtOnce(long steps)
+    {
+        Used += steps;
+        _total = steps > _budget ? _budget : _total;
+    }
+
+    /// <summary>Charges for work whose results stay in memory.</summary>
+    internal void PayRetained(long steps)
+    {
+        (Used, _retained) = (Used + steps, _retained + steps);
+        _total = _retained > _budget ? _budget : _total;
+    }
 
     /// <summary>Returns the number of steps that can still run at a level.</summary>
     internal long StepsLeft(int level) => Left >> (2 * level);

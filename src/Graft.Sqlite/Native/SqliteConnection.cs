@@ -177,6 +177,25 @@ internal sealed unsafe class SqliteConnection : IDisposable
         }
     }
 
+    /// <summary>Makes the running statement and all later statements of clients fail. Thread-safe while open.</summary>
+    internal void Abandon()
+    {
+        var stop = new StopFlag();
+        stop.Set();
+        Stop = stop;
+        Interrupt();
+    }
+
+    /// <summary>Call between statements, because short ones never reach the progress handler.</summary>
+    /// <exception cref="SqliteException"><see cref="Stop"/> is set.</exception>
+    internal void ThrowIfStopped()
+    {
+        if (Stop is { IsSet: true })
+        {
+            throw new SqliteException(ResultCode.Interrupt, "interrupted");
+        }
+    }
+
     private void SetSecond(SqliteConnection? second)
     {
         lock (_secondGate)
@@ -184,6 +203,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
             _second = second;
         }
     }
+
+    /// <summary>Sets one of SQLite's run-time limits (https://sqlite.org/c3ref/limit.html).</summary>
+    internal void SetLimit(int limit, int value) => Library.Limit(Handle, limit, value);
 
     /// <summary>Sets the maximum length of a string, blob or row.</summary>
     internal void LimitValues(int bytes) => Library.Limit(Handle, 0, bytes);

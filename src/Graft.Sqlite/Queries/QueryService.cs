@@ -23,11 +23,15 @@ internal sealed class QueryService(
     /// <summary>Statement timings, including the writer's.</summary>
     internal StatementTimes Times { get; } = new(time);
 
+    /// <summary>The running work, including writes and transactions.</summary>
+    internal ActivityMonitor Activity { get; private init; } = new(time, inline);
+
     /// <summary>The results of recent writes.</summary>
     internal RecentResultCache RecentResults { get; } = new();
 
     /// <summary>Creates a service for another database, with the same accounts and spill storage.</summary>
-    internal QueryService With(ReaderPool pool) => new(() => pool, accounts, static _ => { }, newScratch, time, inline);
+    internal QueryService With(ReaderPool pool) =>
+        new(() => pool, accounts, static _ => { }, newScratch, time, inline) { Activity = Activity };
 
     /// <summary>Whether an account may read all tables. Null stands for a caller without restrictions.</summary>
     internal bool MayReadAll(string? user) =>
@@ -128,6 +132,31 @@ internal sealed class QueryService(
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> RunAsync(
+        ReaderQuery query,
+        Action<byte[], ReaderHooks>? give,
+        CancellationToken cancellation
+    )
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        TrackedWork work = Activity.Track(new RunningQuery(query, stop));
+        ReadOnlyMemory<byte> result = default;
+        try
+        {
+            result = await RunUntilDoneAsync(query, give, stop.Token);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            cancellation.ThrowIfCancellationRequested();
+        }
+        finally
+        {
+            work.End();
+        }
+
+        return work.Reason is { } reason ? SqlAnswerCodec.EncodeFailure(reason) : result;
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> RunUntilDoneAsync(
         ReaderQuery query,
         Action<byte[], ReaderHooks>? give,
         CancellationToken cancellation

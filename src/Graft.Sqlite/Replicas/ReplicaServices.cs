@@ -47,6 +47,8 @@ internal sealed class ReplicaServices
         )
         {
             Failed = Suspect,
+            Activity = Queries.Activity,
+            TimeLimit = () => ClusterSettings?[ClusterSetting.WriteTimeLimit] ?? TimeSpan.Zero,
         };
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
     }

@@ -94,6 +94,19 @@ public sealed record SqliteOptions
     /// <summary>The disk space that a query or a transaction may keep the page store from freeing.</summary>
     internal long RetainedBytesMax { get; init; } = 1 << 30;
 
+    /// <summary>The settings of a new database. A single thread can't enforce a time limit.</summary>
+    internal ClusterSettings InitialSettings
+    {
+        get =>
+            field
+            ?? (
+                Inline
+                    ? ClusterSettings.Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero)
+                    : ClusterSettings.Initial
+            );
+        init;
+    }
+
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }
 

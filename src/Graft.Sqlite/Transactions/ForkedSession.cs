@@ -11,6 +11,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     private TransactionRun? _run;
     private (TransactionHead Head, StatementRights? Rights)? _next;
     private bool _isReusable = true;
+    private volatile bool _isAbandoned;
 
     /// <summary>The timestamp at which the session became idle.</summary>
     internal long IdleSince { get; set; }
@@ -27,8 +28,12 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     /// <inheritdoc cref="TransactionRun.NeedsCommit"/>
     internal bool NeedsCommit => IsActive && _run!.NeedsCommit;
 
+    /// <summary>The limits that the session was opened with; null before its first call.</summary>
+    internal WriteLimits? Limits => _session?.Limits;
+
     /// <summary>Whether another transaction can reuse the session.</summary>
-    internal bool CanRenew => _isReusable && fork.CanRenew && !IsActive && _session is not { Temporary.IsUsed: true };
+    internal bool CanRenew =>
+        _isReusable && !_isAbandoned && fork.CanRenew && !IsActive && _session is not { Temporary.IsUsed: true };
 
     /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
     internal void Suspend() => fork.Suspend();
@@ -94,6 +99,13 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
         {
             connection.Library.Interrupt(connection.Handle);
         }
+    }
+
+    /// <summary>Makes the running call fail, and prevents reuse. Thread-safe.</summary>
+    internal void Abandon()
+    {
+        _isAbandoned = true;
+        _session?.Connection.Abandon();
     }
 
     /// <summary>Rolls back the transaction. If that fails, the session cannot be reused.</summary>

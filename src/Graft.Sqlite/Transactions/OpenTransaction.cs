@@ -33,6 +33,8 @@ internal sealed class OpenTransaction(
     private SqlFailure? _endReason;
     private long _bytes;
     private int _users = 1;
+    private RunningTransaction? _running;
+    private TrackedWork? _work;
 
     /// <summary>Creates the error for a transaction that has lost its fork and must be retried.</summary>
     /// <param name="detail">Additional information for the message.</param>
@@ -103,6 +105,21 @@ internal sealed class OpenTransaction(
 
     /// <summary>Whether the manager is ending the transaction, which may have to wait for a running call.</summary>
     internal bool IsEnding { get; set; }
+
+    /// <inheritdoc cref="WriteLimits.Allowed"/>
+    internal TimeSpan TimeLimit => Volatile.Read(ref _forked)?.Limits?.Allowed ?? TimeSpan.Zero;
+
+    /// <summary>Lists the transaction as activity until it is closed.</summary>
+    internal void Track() => _work = manager.Activity.Track(_running = new RunningTransaction(manager, this));
+
+    /// <inheritdoc cref="ForkedSession.Abandon"/>
+    internal void Abandon()
+    {
+        lock (_fork)
+        {
+            _forked?.Abandon();
+        }
+    }
 
     /// <summary>Begins the transaction. <see cref="Admit"/> must be called next.</summary>
     internal void Begin(ForkedSession forked, in TransactionHead head, StatementRights? rights)
@@ -184,8 +201,10 @@ internal sealed class OpenTransaction(
                 _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
                 ReadOnlyMemory<byte> result = default;
                 await manager.Workers.RunAsync(
-                    () => result = forked.Run().Call(call, chunks),
-                    chunks is null ? TryHere(forked, run => run.TryCallShallow(call, out result)) : null
+                    () => result = _running!.Run(call, () => forked.Run().Call(call, chunks)),
+                    chunks is null
+                        ? TryHere(forked, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
+                        : null
                 );
                 if (!forked.IsActive)
                 {
@@ -266,6 +285,12 @@ internal sealed class OpenTransaction(
     internal async ValueTask EndAsync(SqlFailure? reason = null)
     {
         Task lockTask = _callLock.WaitAsync(CancellationToken.None);
+        if (reason is not null && !lockTask.IsCompleted)
+        {
+            // Without a step budget, the running call might never return.
+            _work?.TryStop(reason);
+        }
+
         while (reason is null && !lockTask.IsCompleted)
         {
             // The running statement's result is not needed, so interrupt the statement.
@@ -303,6 +328,7 @@ internal sealed class OpenTransaction(
     internal void Settle(SqlFailure? failure, bool isCommitted = false)
     {
         Interlocked.Exchange(ref _ids, null)?.Dispose();
+        _work?.End();
         manager.Remove(this);
         if (isCommitted)
         {
@@ -328,9 +354,15 @@ internal sealed class OpenTransaction(
             await _callLock.WaitAsync(cancellation);
             try
             {
-                return _endReason is { } endReason
+                T result = (_endReason ?? _work?.Reason) is { } endReason
                     ? throw TransactionRefusedException.Of(endReason)
                     : await work(_forked!);
+                return _work?.Reason is { } stopped ? throw TransactionRefusedException.Of(stopped) : result;
+            }
+            catch (Exception) when (_work?.Reason is { } stopped)
+            {
+                await CloseAsync(stopped);
+                throw TransactionRefusedException.Of(stopped);
             }
             catch (SqliteException exception)
             {
@@ -359,6 +391,7 @@ internal sealed class OpenTransaction(
             return;
         }
 
+        reason = _work?.End() ?? reason;
         Volatile.Write(ref _endReason, reason);
         manager.Forget(ref _bytes, Options.Asker);
         ForkedSession? forked;

@@ -61,6 +61,11 @@ internal sealed class TransactionManager(
     /// <summary>Called for each error that the client did not cause.</summary>
     internal Action<SqliteException>? Failed { get; init; }
 
+    internal required ActivityMonitor Activity { get; init; }
+
+    /// <summary>Returns the applied value of <see cref="ClusterSetting.WriteTimeLimit"/>.</summary>
+    internal required Func<TimeSpan> TimeLimit { get; init; }
+
     /// <summary>The threads that run calls.</summary>
     internal TransactionWorkers Workers { get; } = new(inline);
 
@@ -282,6 +287,7 @@ internal sealed class TransactionManager(
 
             var transaction = new OpenTransaction(this, NextRandom(), options, time);
             _open.Add(transaction.Id, transaction);
+            transaction.Track();
             forked = _idle.Count > 0 ? _idle[^1] : null;
             if (forked is not null)
             {
@@ -317,7 +323,9 @@ internal sealed class TransactionManager(
             );
         }
 
-        if (forked?.TryRenew(open) != true)
+        TimeSpan limit = TimeLimit();
+        long steps = WriteAllowance.Encode(options.StepBudget, options.TimeLimit);
+        if ((forked?.Limits is { } limits && limits.Setting != limit) || forked?.TryRenew(open) != true)
         {
             forked?.Dispose();
             forked = null;
@@ -333,9 +341,10 @@ internal sealed class TransactionManager(
             && (MeasureClockOffset() - distance).Duration() > ClockSetMin;
         now = now > open.LastTime || wasSet ? now : open.LastTime;
         ulong seed = NextRandom();
-        return new TransactionHead(now, seed, options.StepBudget, options.ForeignKeysOff)
+        return new TransactionHead(now, seed, steps, options.ForeignKeysOff)
         {
             User = options.IsCommittedElsewhere ? null : options.User,
+            TimeLimit = limit > TimeSpan.Zero ? options.TimeLimit : TimeSpan.Zero,
             Ids = open.Ids.Open(seed),
             SchemaNumber = open.SchemaNumber,
         };
@@ -426,7 +435,7 @@ internal sealed class TransactionManager(
 
     // Ending a transaction waits for the running call. Don't await that here, so that other expired transactions are
     // not delayed.
-    private static void End(OpenTransaction transaction, SqlFailure reason)
+    internal static void End(OpenTransaction transaction, SqlFailure reason)
     {
         transaction.IsEnding = true;
         _ = EndAsync();

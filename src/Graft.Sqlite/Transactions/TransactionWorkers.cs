@@ -16,6 +16,18 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     private readonly TemporaryShare _temporary = new();
     private bool _disposed;
 
+    /// <summary>Whether a call is waiting for a thread.</summary>
+    internal bool HasWaiters
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _workers.Exists(static worker => worker.Jobs > 1);
+            }
+        }
+    }
+
     /// <summary>Runs work on the least busy thread.</summary>
     /// <param name="work">The work.</param>
     /// <param name="tryHere">

@@ -76,7 +76,18 @@ internal sealed class WriterSession : IDisposable
         Functions.Recorded.AreSupported = Rules.TellsResults;
         try
         {
+            if (!replicatesEffects)
+            {
+                Functions.MeterPatterns(connection);
+            }
+
             connection.Execute($"BEGIN IMMEDIATE; {OwnTables} COMMIT");
+            var settings = ClusterSettings.Parse(replicatesEffects ? Setting(ClusterSettings.RowName) : null);
+            Limits = new WriteLimits(Rules, settings[ClusterSetting.WriteTimeLimit]);
+            if (replicatesEffects && !Limits.IsTimed)
+            {
+                Functions.MeterPatterns(connection);
+            }
 
             // SQLite opens the temp database when a statement first refers to it, even unsuccessfully, and from then on
             // some statements take one more step. Open the temp database now so that all nodes count the same steps.
@@ -163,6 +174,8 @@ internal sealed class WriterSession : IDisposable
     }
 
     internal WriterHooks Hooks { get; }
+
+    internal WriteLimits Limits { get; }
 
     /// <summary>The metered SQL functions.</summary>
     internal MeteredFunctions Functions { get; }
@@ -253,6 +266,15 @@ internal sealed class WriterSession : IDisposable
         Connection.LimitValues(bytes);
         Functions.LimitValues(bytes);
         Hooks.ValueBytesMax = bytes;
+    }
+
+    /// <summary>Sets the maximum length of a pattern, unless matching is charged in steps.</summary>
+    internal void LimitPatterns(int bytes)
+    {
+        if (Limits.IsTimed)
+        {
+            Connection.SetLimit(FixedSettings.PatternLimit, bytes);
+        }
     }
 
     internal SqliteStatement Own(string sql)

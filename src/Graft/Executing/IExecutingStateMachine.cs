@@ -81,6 +81,12 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// <param name="part">The part. Valid until the call completes.</param>
     ValueTask StagePartAsync(int number, ReadOnlyMemory<byte> part);
 
+    /// <summary>Returns whether a command is maintenance that no client is waiting for. Accepts any bytes.</summary>
+    bool IsBackground(ReadOnlyMemory<byte> command) => false;
+
+    /// <summary>Reports whether other clients' writes are waiting for the current execution. Thread-safe.</summary>
+    void ReportWaiters(bool hasAny) { }
+
     /// <summary>Discards the staged parts.</summary>
     ValueTask DiscardPartsAsync();
 

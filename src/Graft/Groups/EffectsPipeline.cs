@@ -307,6 +307,7 @@ internal sealed class EffectsPipeline
     {
         string? problem = _apply.ReplicatesEffects ? _executor.Problem : null;
         _deferral.CannotExecute = IsActive && problem is not null;
+        _dispatcher.ReportWaiters();
         _counters.Publish(_apply.ReplicatesEffects, _queue.Count, problem);
     }
 

@@ -32,6 +32,45 @@ internal sealed class WriteQueue(InFlightNumbers numbers)
         _waiting.Enqueue(queued);
     }
 
+    /// <summary>
+    /// Returns whether a client is waiting behind the first unfinished execution. Retries, fences and keep-alives don't
+    /// count, because that execution's own client sends them.
+    /// </summary>
+    internal bool HasWaiters(IExecutingStateMachine machine)
+    {
+        QueuedWrite? running = null;
+        foreach (Queue<QueuedWrite> queue in (ReadOnlySpan<Queue<QueuedWrite>>)[_dispatched, _waiting])
+        {
+            foreach (QueuedWrite queued in queue)
+            {
+                PendingWrite write = queued.Write;
+                if (running is null)
+                {
+                    running = queued.Job?.State is JobState.Queued or JobState.Running ? queued : null;
+                }
+                else if (
+                    !write.IsEnded
+                    && (queued.Number == default || queued.Number != running.Number)
+                    && (
+                        write.Form == WriteForm.Command
+                            ? !machine.IsBackground(write.Command)
+                            : write.Form == WriteForm.OpenSession
+                    )
+                )
+                {
+                    return true;
+                }
+            }
+
+            if (running is null)
+            {
+                break;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Makes the first waiting write the last dispatched write.</summary>
     internal void Dispatch()
     {

@@ -1,0 +1,56 @@
+namespace Graft.Sqlite;
+
+/// <summary>An open transaction, for the <see cref="ActivityMonitor"/>.</summary>
+internal sealed class RunningTransaction(TransactionManager manager, OpenTransaction transaction) : IStoppableWork
+{
+    private volatile byte[]? _call;
+    private volatile bool _isRunning;
+
+    public SqlActivityKind Kind => SqlActivityKind.Transaction;
+
+    public string User =>
+        transaction.Options.User ?? transaction.Options.Asker?.User ?? transaction.Options.Sender?.User ?? "";
+
+    public string Sql
+    {
+        get
+        {
+            if (_call is not { } call)
+            {
+                return "";
+            }
+
+            SqlCommandCodec.ReadHead(call, out SqlItemReader items);
+            return TrackedWork.SqlOf(items);
+        }
+    }
+
+    public string State => _isRunning ? "running" : "idle";
+
+    public bool IsBlocking => _isRunning && manager.Workers.HasWaiters;
+
+    public TimeSpan TimeLimit => transaction.TimeLimit;
+
+    public void Interrupt(SqlFailure reason)
+    {
+        transaction.Abandon();
+        if (!transaction.IsEnding)
+        {
+            TransactionManager.End(transaction, reason);
+        }
+    }
+
+    /// <summary>Runs an encoded call. Call this on the call's thread, so that waiting for one doesn't count.</summary>
+    internal T Run<T>(byte[] call, Func<T> run)
+    {
+        (_call, _isRunning) = (call, true);
+        try
+        {
+            return run();
+        }
+        finally
+        {
+            _isRunning = false;
+        }
+    }
+}
