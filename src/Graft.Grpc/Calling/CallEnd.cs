@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Graft.Network;
 using Grpc.Core;
 
 namespace Graft.Grpc;
@@ -47,6 +48,16 @@ internal static class CallEnd
         failure.StatusCode == StatusCode.ResourceExhausted
         && requestBytes <= RpcFailure.MessageBytesMax
         && RpcFailure.Read(failure, default) is null;
+
+    /// <summary>Whether a call that is safe to repeat may succeed on another attempt.</summary>
+    internal static bool IsRetryable(GraftException failure) =>
+        failure switch
+        {
+            RejectedException rejected => WriteAttempt.IsPassing(rejected.Reason),
+            ReadFailedException readFailure => readFailure.Reason != RejectReason.Superseded,
+            UnknownOutcomeException unknown => !unknown.IsAnswerLost && !unknown.IsForgotten,
+            _ => false,
+        };
 
     // A request cannot have been received if no connection was established, but gRPC reports all other transport
     // failures as UNAVAILABLE too. Connect errors from gRPC's SocketConnectivitySubchannelTransport appear unwrapped,

@@ -190,10 +190,8 @@ public sealed class GraftGrpcClient : IDisposable
         RetryDeadline retry = Begin(timeout);
         try
         {
-            V1.ReadResponse response = await CallWithRetryAsync(
-                (node, call) => node.Group.ReadAsync(request, call.WithDeadline(DeadlineOfRead(retry))),
-                default,
-                retry,
+            V1.ReadResponse response = await new HedgedRead(_nodes, retry, _options.AttemptTimeout, _time).RunAsync(
+                request,
                 cancellation
             );
             return new QueryResult(
@@ -394,14 +392,7 @@ public sealed class GraftGrpcClient : IDisposable
                 last = CallEnd.Read(failure, node, write);
             }
 
-            bool isRetryable = last switch
-            {
-                RejectedException rejected => WriteAttempt.IsPassing(rejected.Reason),
-                ReadFailedException readFailure => readFailure.Reason != RejectReason.Superseded,
-                UnknownOutcomeException unknown => !unknown.IsAnswerLost && !unknown.IsForgotten,
-                _ => false,
-            };
-            if (!isRetryable)
+            if (!CallEnd.IsRetryable(last))
             {
                 throw last;
             }
@@ -414,13 +405,6 @@ public sealed class GraftGrpcClient : IDisposable
         } while (await retry.PauseAsync(retryAfter, cancellation));
 
         throw last;
-    }
-
-    // A query may be slow, so give one attempt half of the remaining time, and keep the other half for other nodes.
-    private DateTime DeadlineOfRead(RetryDeadline retry)
-    {
-        TimeSpan half = retry.Left / 2;
-        return retry.DeadlineOfAttempt(half > _options.AttemptTimeout ? half : _options.AttemptTimeout);
     }
 
     private CallOptions OptionsOf(RetryDeadline retry, CancellationToken cancellation) =>

@@ -20,7 +20,7 @@ public sealed class GraftGrpcClientOptions
 
     /// <summary>
     /// How long to wait for one node before trying another. Must be positive and at most one day. A read waits for half
-    /// of its remaining timeout if that is longer.
+    /// of its remaining timeout if that is longer, and keeps running while the next node is tried.
     /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
