@@ -63,6 +63,16 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} refuses a write that has repeatedly crashed the node" }
 
+      - alert: GraftWritesBlocked
+        expr: graft_activity_blocking_seconds > 30
+        labels: { severity: page }
+        annotations: { summary: "A slow request on {{ $labels.instance }} keeps other writes waiting: run graft status" }
+
+      - alert: GraftWriteStopped
+        expr: increase(graft_activity_timeouts_total[15m]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has stopped a write at its time limit" }
+
       - alert: GraftWritesRefused
         expr: increase(graft_write_overloads_total[5m]) > 0
         labels: { severity: ticket }

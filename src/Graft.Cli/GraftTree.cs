@@ -22,6 +22,7 @@ internal static class GraftTree
         ["sql"] = SqlVerb.Build,
         ["changes"] = ChangesVerb.Build,
         ["status"] = StatusVerb.Build,
+        ["cancel"] = CancelVerb.Build,
         ["configuration"] = ConfigurationVerb.Build,
         ["leader"] = LeaderVerb.Build,
         ["events"] = EventsVerb.Build,

@@ -20,6 +20,7 @@ public sealed class LookTests(Browser browser, Shop shop)
         ("#/schema/customer", "customer"),
         ("#/schema/customer/structure", "customer"),
         ("#/changes", "Row changes"),
+        ("#/activity", "Activity"),
         ("#/statements", "Slow statements"),
         ("#/backups", "Backups"),
         ("#/users", "Users"),

@@ -28,7 +28,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
     internal int TroubledGroups { get; init; }
 
     /// <summary>
-    /// The number of members that report that they have stopped applying writes, have diverged, or have a full disk.
+    /// The number of members that have stopped applying writes, have diverged, or have a full disk or blocked writes.
     /// </summary>
     internal int Troubled { get; init; }
 
@@ -50,7 +50,7 @@ internal readonly record struct ClusterHealth(string Word, int Voters, int Up, i
         foreach (MemberView member in view.Members)
         {
             NodeVitals? own = vitals.Find(member.Node);
-            troubled += own is { Trouble.Length: > 0 } or { IsDiskFull: true } ? 1 : 0;
+            troubled += own is { Trouble.Length: > 0 } or { IsDiskFull: true } or { BlockingWork.Length: > 0 } ? 1 : 0;
             isAnyWell |= !member.Member.IsWitness && view.IsUp(member) && own is not { IsHalted: true };
         }
 

@@ -18,6 +18,9 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>The application's other Raft groups, if they were queried.</summary>
     internal OtherGroups Groups { get; init; } = OtherGroups.None;
 
+    /// <summary>The running work; null if no member has reported any.</summary>
+    internal ClusterActivity? Activity { get; init; }
+
     /// <summary>Why the query for <see cref="Groups"/> failed, or null if it didn't.</summary>
     internal string? WhyGroupsUnknown { get; init; }
 

@@ -43,6 +43,16 @@ internal static class ReplicationChecks
                 checks.Add(CheckLevel.Fail, $"{node} can't execute writes", problem, Help);
             }
 
+            if (report.Vitals.BlockingWork is { Length: > 0 } id)
+            {
+                checks.Add(
+                    CheckLevel.Fail,
+                    $"a slow request on {node} keeps other writes waiting",
+                    "graft status shows the request. Wait for it, or cancel it:",
+                    $"graft cancel {id}{commandSuffix}"
+                );
+            }
+
             if (report.Vitals.RefusedCommand is { Length: > 0 } refusal)
             {
                 checks.Add(

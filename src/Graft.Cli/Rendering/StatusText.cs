@@ -35,7 +35,8 @@ internal static class StatusText
             : "";
         return $"{cluster}  {ClusterHealth.Of(view, vitals)}{scope}\n\n{MembersText.Table(view, vitals, shape)}\n"
             + $"{positions}{HealthFormatter.Of(view, vitals)}{changing}{Lagging(view, vitals)}"
-            + $"{Groups(view, vitals, commandSuffix)}{advice}";
+            + $"{Groups(view, vitals, commandSuffix)}{ActivityText.Lines(vitals.Activity)}"
+            + $"{ActivityText.Advice(vitals, commandSuffix)}{advice}";
     }
 
     private static string Lagging(MembersView view, MemberHealth vitals) =>
@@ -162,6 +163,7 @@ internal static class StatusText
             }
 
             HealthFormatter.WriteJson(json, view, vitals);
+            ActivityText.WriteJson(json, vitals.Activity);
             MembersText.WriteJson(json, view, vitals);
         });
 

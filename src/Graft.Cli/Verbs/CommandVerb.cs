@@ -19,6 +19,11 @@ internal static class CommandVerb
             Description = "Print the result of an earlier write whose outcome was unknown, instead of running SQL",
             HelpName = "id",
         };
+        var timeLimit = new Option<string?>("--time-limit")
+        {
+            Description = "How long the statements may keep other writes waiting, if write-time-limit is too short",
+            HelpName = "time",
+        };
         var verb = new GraftVerb("command", "Run SQL statements that modify the database", VerbGroup.Machine)
         {
             Examples =
@@ -36,6 +41,7 @@ internal static class CommandVerb
         verb.Aliases.Add("exec");
         input.AddTo(verb);
         verb.Options.Add(continueOnError);
+        verb.Options.Add(timeLimit);
         verb.Options.Add(resolve);
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
@@ -46,6 +52,14 @@ internal static class CommandVerb
                         ? throw Failure.Usage("--resolve can't be combined with SQL, --param or --continue-on-error")
                         : await WriteLookup.ResolveAsync(connection, id, cancellation);
                 return await PrintAsync(run, resolved, connection.Elapsed, WriteLookup.Describe);
+            }
+
+            TimeSpan limit = run.Typed.GetValue(timeLimit) is { } typed
+                ? Invocation.ReadDuration(typed, "--time-limit")
+                : default;
+            if (limit > WriteAllowance.TimeMax)
+            {
+                throw Failure.Usage("--time-limit must be at most 1h; for more, raise the setting write-time-limit");
             }
 
             SqlStatement statement = await input.ReadAsync(run, cancellation);
@@ -63,7 +77,7 @@ internal static class CommandVerb
             SqlStatement[] statements = isAtomic
                 ? [statement]
                 : [.. SqlScript.Split(statement.Sql).Select(sql => statement with { Sql = sql.Trim() })];
-            var request = new SqlRequest(statements) { AllOrNothing = isAtomic };
+            var request = new SqlRequest(statements) { AllOrNothing = isAtomic, TimeLimit = limit };
             TimeSpan timeout = LongRequests.ScansWholeTable(statement.Sql) ? run.LongTimeout : default;
             WriteResult written = await connection.CallAsync(
                 CallKind.Write,

@@ -22,7 +22,8 @@ internal static class StatusVerb
         {
             Description =
                 "Print a one-line summary, and exit with code 8 if there is a problem. The problems are: a voter is "
-                + "down or hasn't caught up, a member isn't applying writes, the archive is failing or not yet "
+                + "down or hasn't caught up, a member isn't applying writes, a slow request blocks writes, "
+                + "the archive is failing or not yet "
                 + "verified, or the application under graft run is unhealthy",
         };
         var watch = new Option<bool>("--watch", "-w")
@@ -105,6 +106,11 @@ internal static class StatusVerb
         if (!vitals.HasQuorum(view) || vitals.Silent.Count > 0)
         {
             return vitals;
+        }
+
+        if (!isCheck && vitals.All.Any(row => vitals.Find(row.Node)!.HasActivity))
+        {
+            vitals = vitals with { Activity = await ActivityCalls.ListAsync(run, cancellation) };
         }
 
         vitals = await AddGroupsAsync(run, view, vitals, isCheck, cancellation);

@@ -136,4 +136,10 @@ public static class CallMethod
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.
     /// </summary>
     public const ushort Wait = 32;
+
+    /// <summary>
+    /// Lists or cancels the SQL work on a server. Only nodes may call this method. An empty body asks for the list, as
+    /// JSON. Any other body is the ID to cancel, and the response is <c>true</c> or <c>false</c>.
+    /// </summary>
+    internal const ushort Activity = 40;
 }

@@ -190,6 +190,15 @@ public sealed record NodeVitals
     /// </summary>
     internal string LeaderPriorityObstacle { get; init; } = "";
 
+    /// <summary>Whether the node has an open transaction, or a write or query that has run for a second.</summary>
+    internal bool HasActivity { get; init; }
+
+    /// <summary>Whether the node has been executing one write for a second.</summary>
+    internal bool HasLongWrite { get; init; }
+
+    /// <summary>The ID of a request that has kept other writes waiting for seconds. Empty if there is none.</summary>
+    internal string BlockingWork { get; init; } = "";
+
     /// <summary>The node's wall-clock time.</summary>
     public DateTimeOffset? Clock { get; init; }
 
@@ -311,6 +320,7 @@ public sealed record NodeVitals
             ProgramFileProblem,
             ClusterSettings,
             Repair,
+            BlockingWork,
         ];
         byte[][] texts = [.. all.Select(static text => Encoding.UTF8.GetBytes(text))];
         long?[] numbers =
@@ -362,6 +372,8 @@ public sealed record NodeVitals
             ProgramPendingBytes,
             ProgramMaintainedAgo?.Ticks,
             IsDiskFull ? 1 : null,
+            HasActivity ? 1 : null,
+            HasLongWrite ? 1 : null,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -459,6 +471,7 @@ public sealed record NodeVitals
             FirstText + 19 => vitals with { ProgramFileProblem = text },
             FirstText + 20 => vitals with { ClusterSettings = text },
             FirstText + 21 => vitals with { Repair = text },
+            FirstText + 22 => vitals with { BlockingWork = text },
             _ => vitals,
         };
 
@@ -519,6 +532,8 @@ public sealed record NodeVitals
             44 => vitals with { ProgramPendingBytes = number },
             45 => vitals with { ProgramMaintainedAgo = new TimeSpan(number) },
             46 => vitals with { IsDiskFull = number != 0 },
+            47 => vitals with { HasActivity = number != 0 },
+            48 => vitals with { HasLongWrite = number != 0 },
             _ => vitals,
         };
 

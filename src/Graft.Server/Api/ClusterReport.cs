@@ -164,7 +164,9 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ? "HALTED"
                 : reachable < quorum.Voters || lacksReplica
                     ? "DEGRADED"
-                    : reports.Any(static report => report.Vitals is { Trouble.Length: > 0 } or { IsDiskFull: true })
+                    : reports.Any(static report =>
+                        report.Vitals is { Trouble.Length: > 0 } or { IsDiskFull: true } or { BlockingWork.Length: > 0 }
+                    )
                         ? "DEGRADED"
                         : null;
 

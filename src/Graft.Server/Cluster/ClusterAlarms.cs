@@ -183,6 +183,17 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
                 );
             }
 
+            if (vitals?.BlockingWork is { Length: > 0 } id)
+            {
+                yield return new ClusterAlarm(
+                    $"blocked {node.Member.Id}",
+                    IsError: true,
+                    $"a slow request on {node.Called} keeps other writes waiting",
+                    "The Activity page shows the request. Wait for it, or cancel it.",
+                    $"graft cancel {id}"
+                );
+            }
+
             if (vitals?.RefusedCommand is { Length: > 0 } refusal)
             {
                 yield return new ClusterAlarm(

@@ -42,6 +42,9 @@ internal sealed class ExpensiveWriteScheduler(
     // Whether an ordinary write has arrived since the last delay.
     private volatile bool _othersWrite;
 
+    // The checksum of the last command that was admitted. A write must not be stopped on behalf of its own retry.
+    private volatile uint _admitted;
+
     /// <summary>Counts the writes that wait here toward the running write's time limit.</summary>
     internal ActivityMonitor? Activity { get; init; }
 
@@ -69,7 +72,9 @@ internal sealed class ExpensiveWriteScheduler(
     {
         using var deadline = new CancellationTokenSource(wait > TimeSpan.Zero ? wait : timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
-        Activity?.AddWaiters(1);
+        uint checksum = Crc32C.Of(command.Span);
+        int waiters = checksum == _admitted ? 0 : 1;
+        Activity?.AddWaiters(waiters);
         try
         {
             await _turns.EnterAsync(NameOf(caller), either.Token);
@@ -80,9 +85,10 @@ internal sealed class ExpensiveWriteScheduler(
         }
         finally
         {
-            Activity?.AddWaiters(-1);
+            Activity?.AddWaiters(-waiters);
         }
 
+        _admitted = checksum;
         bool isUsual =
             SqlWire.StepBudgetOf(command, out LogIndex parts) <= SqlRequest.DefaultStepBudget && parts == default;
         return new Turn(this, time.GetTimestamp(), isUsual ? ShortDelayMax : DelayMax);

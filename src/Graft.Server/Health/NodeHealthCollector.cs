@@ -102,6 +102,7 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
+        vitals = ActivityHealth.AddTo(vitals, Database.Machine?.Activity.List(includesSql: false) ?? []);
         vitals = WithChanges(_cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals);
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
     }

@@ -5,7 +5,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>
-/// The metrics of interactive transactions, in addition to the node's. They are listed in docs/reference/metrics.md.
+/// The metrics of interactive transactions and other running work. They are listed in docs/reference/metrics.md.
 /// </summary>
 internal sealed class TransactionMeter : IDisposable
 {
@@ -43,6 +43,10 @@ internal sealed class TransactionMeter : IDisposable
                 new KeyValuePair<string, object?>("graft.table", table.Key)
             ))
         );
+        if (database.Machine is { } machine)
+        {
+            ActivityHealth.AddTo(_meter, machine.Activity);
+        }
 
         void Gauge(string name, string unit, string description, Func<TransactionCounts, double> value) =>
             _meter.CreateObservableGauge<double>(

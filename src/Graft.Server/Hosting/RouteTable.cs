@@ -147,6 +147,7 @@ internal static class RouteTable
             {
                 Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
             },
+            new ActivityApi(cluster, database).Route,
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
             new Route("/api/v1/openapi.json", RequiredPermission.Login)
             {

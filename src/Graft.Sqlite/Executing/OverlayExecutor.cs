@@ -207,9 +207,10 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         {
             result = connection.Apply(command, at);
         }
+#pragma warning disable CA1031 // The interrupt can hit any statement, also Graft's own or a virtual table's.
         catch (Exception) when (work.End() is not null)
+#pragma warning restore CA1031
         {
-            // The interrupt can hit any statement, including Graft's own and those inside a virtual table.
             result = [];
         }
 

@@ -46,8 +46,12 @@ internal sealed class WriterSession : IDisposable
     private (HashSet<string>? Names, TriggerGraph? Graph) _triggers;
 #pragma warning disable CA2213 // Disposed with the rest of _own.
     private readonly (SqliteStatement Begin, SqliteStatement Commit, SqliteStatement Rollback) _batch;
-    private readonly (SqliteStatement DeleteNone, SqliteStatement Set, SqliteStatement Delete) _row;
-    private readonly SqliteStatement _setSetting;
+    private readonly (
+        SqliteStatement DeleteNone,
+        SqliteStatement Set,
+        SqliteStatement Delete,
+        SqliteStatement SetSetting
+    ) _row;
 #pragma warning restore CA2213
 
     /// <summary>Takes ownership of a connection, and creates the internal tables if they are missing.</summary>
@@ -118,11 +122,11 @@ internal sealed class WriterSession : IDisposable
                     "INSERT INTO _graft_row(key, value) VALUES(?1, ?2) ON CONFLICT(key) DO UPDATE SET "
                         + "value=excluded.value"
                 ),
-                Own("DELETE FROM _graft_row WHERE key=?1")
-            );
-            _setSetting = Own(
-                "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET "
-                    + "value=excluded.value"
+                Own("DELETE FROM _graft_row WHERE key=?1"),
+                Own(
+                    "INSERT INTO _graft_setting(name, value) VALUES(?1, ?2) ON CONFLICT(name) DO UPDATE SET "
+                        + "value=excluded.value"
+                )
             );
             Cache.ExpiryProbe = Own("SELECT 1 WHERE 0");
             Entry = new Savepoint(this, "graft_entry");
@@ -364,16 +368,16 @@ internal sealed class WriterSession : IDisposable
 
     internal void SetSetting(string name, long value)
     {
-        _setSetting.BindText(1, Encoding.UTF8.GetBytes(name));
-        _setSetting.BindInteger(2, value);
-        _setSetting.Run();
+        _row.SetSetting.BindText(1, Encoding.UTF8.GetBytes(name));
+        _row.SetSetting.BindInteger(2, value);
+        _row.SetSetting.Run();
     }
 
     internal void SetSetting(string name, string value)
     {
-        _setSetting.BindText(1, Encoding.UTF8.GetBytes(name));
-        _setSetting.BindText(2, Encoding.UTF8.GetBytes(value));
-        _setSetting.Run();
+        _row.SetSetting.BindText(1, Encoding.UTF8.GetBytes(name));
+        _row.SetSetting.BindText(2, Encoding.UTF8.GetBytes(value));
+        _row.SetSetting.Run();
     }
 
     internal void DeleteSetting(string name)

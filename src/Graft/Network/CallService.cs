@@ -118,6 +118,10 @@ internal sealed class CallService(
                     ChangedNothing = true,
                 },
                 CallMethod.ClaimLeadership => await YieldLeadershipAsync(group, request),
+                CallMethod.Activity
+                    when request.Caller.Node is not null && runtime.Callbacks.ServeActivity is { } serve => Done(
+                    serve(request.Body)
+                ),
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,

@@ -12,6 +12,9 @@ internal sealed class RuntimeCallbacks
     /// <summary>Called when this node is removed from a group.</summary>
     internal Action<Removal>? Removed { get; set; }
 
+    /// <summary>Serves <see cref="Network.CallMethod.Activity"/>; null unless the node is a server.</summary>
+    internal Func<ReadOnlyMemory<byte>, byte[]>? ServeActivity { get; set; }
+
     /// <summary>Called when a group moves to a later epoch.</summary>
     internal Action? EpochAdvanced { get; set; }
 

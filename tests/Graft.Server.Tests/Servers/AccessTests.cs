@@ -47,6 +47,8 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("POST", "/api/v1/sessions", "", "...wbta")]
     [InlineData("POST", "/api/v1/transactions", "", "..rwbta")]
     [InlineData("GET", "/api/v1/outcome?entry=1.1", null, "...wbta")]
+    [InlineData("GET", "/api/v1/activity", null, ".nrwbta")]
+    [InlineData("DELETE", "/api/v1/activity?id=0", null, ".nrwbta")]
     [InlineData("GET", "/api/v1/queue", null, "....b.a")]
     [InlineData("POST", "/leader", "", "......a")]
     [InlineData("DELETE", "/remove", """{"id":"77"}""", "......a")]
@@ -171,6 +173,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.ClaimLeadership, ".....a")]
     [InlineData(CallMethod.ListKnownGroups, "nrwbta")]
     [InlineData(CallMethod.Wait, ".....a")]
+    [InlineData(CallMethod.Activity, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]
     public async Task The_client_protocol_enforces_permissions(ushort method, string expected)

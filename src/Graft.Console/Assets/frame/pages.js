@@ -98,6 +98,14 @@ export const pages = [
     load: () => import('../pages/changes.js'),
   },
   {
+    path: 'activity',
+    title: 'Activity',
+    keys: 'g v',
+    group: 'Data',
+    icon: 'activity',
+    load: () => import('../pages/activity.js'),
+  },
+  {
     path: 'statements',
     title: 'Slow statements',
     keys: 'g w',

@@ -1,0 +1,78 @@
+using System.Diagnostics.Metrics;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Server;
+
+/// <summary>Summarizes the running work for health reports and metrics, which must not contain SQL.</summary>
+internal static class ActivityHealth
+{
+    // Half of a write's default timeout.
+    private static readonly TimeSpan BlockingMin = TimeSpan.FromSeconds(5);
+
+    // Shorter writes and queries would be over before anybody could cancel them.
+    private static readonly TimeSpan AgeMin = TimeSpan.FromSeconds(1);
+
+    internal static string NameOf(SqlActivityKind kind) =>
+        kind switch
+        {
+            SqlActivityKind.Write => "write",
+            SqlActivityKind.Query => "query",
+            _ => "transaction",
+        };
+
+    internal static NodeVitals AddTo(NodeVitals vitals, SqlActivity[] running) =>
+        vitals with
+        {
+            HasActivity = running.Any(static each => each.Age >= AgeMin || each.Kind == SqlActivityKind.Transaction),
+            HasLongWrite = running.Any(static each => each.Age >= AgeMin && each.Kind == SqlActivityKind.Write),
+            BlockingWork = Array.Find(running, static each => each.BlockingTime >= BlockingMin)?.Id ?? "",
+        };
+
+    internal static void AddTo(Meter meter, ActivityMonitor monitor)
+    {
+        Gauge(
+            "graft.activity.running",
+            "{request}",
+            "Running writes and queries, and open transactions, by kind.",
+            static all => all.Length
+        );
+        Gauge("graft.activity.oldest", "s", "Age of the oldest running work, by kind.", static all =>
+            all.FirstOrDefault()?.Age.TotalSeconds ?? 0
+        );
+        Gauge(
+            "graft.activity.blocking",
+            "s",
+            "Longest time that running work has kept other writes waiting, by kind.",
+            static all => all.Select(static each => each.BlockingTime.TotalSeconds).DefaultIfEmpty().Max()
+        );
+        meter.CreateObservableCounter(
+            "graft.activity.canceled",
+            () => monitor.Canceled,
+            "{request}",
+            "Writes, queries and transactions that were canceled by ID."
+        );
+        meter.CreateObservableCounter(
+            "graft.activity.timeouts",
+            () => monitor.TimedOut,
+            "{request}",
+            "Writes and transactions that were stopped at their time limit."
+        );
+
+        void Gauge(string name, string unit, string description, Func<SqlActivity[], double> value) =>
+            meter.CreateObservableGauge(
+                name,
+                () =>
+                {
+                    SqlActivity[] running = monitor.List(includesSql: false);
+                    return Enum.GetValues<SqlActivityKind>()
+                        .Select(kind => new Measurement<double>(
+                            value(Array.FindAll(running, each => each.Kind == kind)),
+                            new KeyValuePair<string, object?>("graft.kind", NameOf(kind))
+                        ));
+                },
+                unit,
+                description
+            );
+    }
+}
