@@ -11,7 +11,11 @@ public sealed partial class SqliteDatabase
     // Allows time for opening a fork, which reads the schema.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly NumberedWrites _numbered = new(group, machine.Time);
+    private readonly NumberedWrites _numbered = new(group, machine.Time)
+    {
+        MayStillRun = () =>
+            group.Leader is not null && machine.ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero,
+    };
 
     /// <summary>
     /// Executes a request exactly once. Unlike <see cref="ExecuteAsync"/>, this retries after a lost response until the

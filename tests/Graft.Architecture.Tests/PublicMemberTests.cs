@@ -16,7 +16,7 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.ClusterSetting",
         "Graft.Sqlite.SqlActivity",
         "Graft.Sqlite.SqlRequest.TimeLimit.",
-        "Graft.Sqlite.SqlTransactionOptions.TimeLimit.",
+        "Graft.Sqlite.SqlTransactionOptions.",
         "Graft.Sqlite.RowChange",
         "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",

@@ -179,6 +179,14 @@ public sealed class ReplicationTests : IDisposable
         Assert.Contains("\"void\":true", row.Line(isJson: true), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Doctor_prints_the_command_that_cancels_a_blocking_write() =>
+        Assert.Contains(
+            "graft cancel 5e0c",
+            $"{Check(new NodeVitals { BlockingWork = "5e0c" })}",
+            StringComparison.Ordinal
+        );
+
     private static Checks Check(params NodeVitals[] nodes)
     {
         var checks = new Checks();

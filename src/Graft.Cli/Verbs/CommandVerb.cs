@@ -81,7 +81,13 @@ internal static class CommandVerb
             TimeSpan timeout = LongRequests.ScansWholeTable(statement.Sql) ? run.LongTimeout : default;
             WriteResult written = await connection.CallAsync(
                 CallKind.Write,
-                async (client, cancel) => await client.SendAsync(request, timeout, run.LongTimeout, cancel),
+                (client, cancel) =>
+                    RunningWrites.AwaitAsync(
+                        run,
+                        client,
+                        () => client.SendAsync(request, timeout, run.LongTimeout, cancel),
+                        cancel
+                    ),
                 cancellation
             );
             bool mayUseFail =

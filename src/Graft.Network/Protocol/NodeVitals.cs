@@ -193,8 +193,8 @@ public sealed record NodeVitals
     /// <summary>Whether the node has an open transaction, or a write or query that has run for a second.</summary>
     internal bool HasActivity { get; init; }
 
-    /// <summary>Whether the node has been executing one write for a second.</summary>
-    internal bool HasLongWrite { get; init; }
+    /// <summary>Whether the node is executing a write as the leader, or is still sending its effects.</summary>
+    internal bool IsExecuting { get; init; }
 
     /// <summary>The ID of a request that has kept other writes waiting for seconds. Empty if there is none.</summary>
     internal string BlockingWork { get; init; } = "";
@@ -373,7 +373,7 @@ public sealed record NodeVitals
             ProgramMaintainedAgo?.Ticks,
             IsDiskFull ? 1 : null,
             HasActivity ? 1 : null,
-            HasLongWrite ? 1 : null,
+            IsExecuting ? 1 : null,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -533,7 +533,7 @@ public sealed record NodeVitals
             45 => vitals with { ProgramMaintainedAgo = new TimeSpan(number) },
             46 => vitals with { IsDiskFull = number != 0 },
             47 => vitals with { HasActivity = number != 0 },
-            48 => vitals with { HasLongWrite = number != 0 },
+            48 => vitals with { IsExecuting = number != 0 },
             _ => vitals,
         };
 

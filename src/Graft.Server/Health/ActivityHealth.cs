@@ -25,7 +25,6 @@ internal static class ActivityHealth
         vitals with
         {
             HasActivity = running.Any(static each => each.Age >= AgeMin || each.Kind == SqlActivityKind.Transaction),
-            HasLongWrite = running.Any(static each => each.Age >= AgeMin && each.Kind == SqlActivityKind.Write),
             BlockingWork = Array.Find(running, static each => each.BlockingTime >= BlockingMin)?.Id ?? "",
         };
 

@@ -72,6 +72,7 @@ internal sealed class NodeHealthCollector : IDisposable
             Repair = _cluster.Node.Runtime.DescribeRepairs(),
             Damage = Database.Machine?.StructuralDamage ?? "",
             ExecutorProblem = status.Execution?.Problem ?? "",
+            IsExecuting = status.Execution?.QueueLength > 0,
             RefusedCommand = status.Execution?.Refusal ?? "",
             Clock = TimeProvider.System.GetUtcNow(),
             Window = window,

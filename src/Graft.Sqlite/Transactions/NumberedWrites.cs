@@ -16,11 +16,17 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
     // The same as NodeOptions.DefaultTimeout.
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
+    // libSQL clients can't choose a timeout, and must still get the result of a long migration.
+    private static readonly TimeSpan ExtendedTimeout = TimeSpan.FromMinutes(10);
+
     private readonly WriteSession _session = new();
+
+    /// <summary>Returns whether the leader may still be executing a write whose default timeout has passed.</summary>
+    internal Func<bool> MayStillRun { get; init; } = static () => false;
 
     /// <summary>Retries a write until the outcome is known or the timeout expires.</summary>
     /// <param name="write">Sends the write with the given deadline and sequence number.</param>
-    /// <param name="timeout">The overall timeout. Zero means 10 seconds.</param>
+    /// <param name="timeout">The timeout. Zero means 10 seconds, or more if <see cref="MayStillRun"/>.</param>
     /// <param name="cancellation">Cancels the wait. The write may still take effect.</param>
     /// <exception cref="RejectedException">The write was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">
@@ -41,6 +47,18 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
         while (true)
         {
             TimeSpan left = totalTimeout - time.GetElapsedTime(began);
+            if (
+                left <= TimeSpan.Zero
+                && timeout <= TimeSpan.Zero
+                && unknown is not null
+                && totalTimeout < ExtendedTimeout
+                && MayStillRun()
+            )
+            {
+                totalTimeout += DefaultTimeout;
+                continue;
+            }
+
             if (left <= TimeSpan.Zero)
             {
                 _session.LeaveUnresolved(numbered.Session, numbered.Sequence);

@@ -23,4 +23,37 @@ public sealed class NumberedWritesTests
         Assert.Same(lost, thrown);
         Assert.Empty(failures);
     }
+
+    [Theory]
+    [InlineData(0, true, true)]
+    [InlineData(0, false, false)]
+    [InlineData(10, true, false)]
+    public async Task Only_the_default_timeout_is_extended_for_a_running_write(int seconds, bool mayRun, bool succeeds)
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        var time = new SteppedTime();
+        var writes = new NumberedWrites(server.Server.Database.Group, time) { MayStillRun = () => mayRun };
+
+        Exception? failure = await Record.ExceptionAsync(async () =>
+            await writes.SendAsync(
+                _ =>
+                    (time.Seconds += 10) < 30
+                        ? throw new UnknownOutcomeException("running", default)
+                        : ValueTask.FromResult(1),
+                TimeSpan.FromSeconds(seconds),
+                TestContext.Current.CancellationToken
+            )
+        );
+
+        Assert.Equal(succeeds, failure is null);
+    }
+
+    private sealed class SteppedTime : TimeProvider
+    {
+        public override long TimestampFrequency => 1;
+
+        internal long Seconds { get; set; }
+
+        public override long GetTimestamp() => Seconds;
+    }
 }
