@@ -9,7 +9,7 @@ internal sealed partial class EntryExecutor
     // Reloading this many bytes of schema takes about as long as one step.
     private const int SchemaBytesPerStep = 4;
 
-    private readonly EntryMeter _meter = new();
+    private EntryMeter _meter = new();
 
     // The minimum value level for the entry's statements.
     private int _level;

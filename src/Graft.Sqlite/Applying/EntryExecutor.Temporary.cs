@@ -43,18 +43,18 @@ internal sealed partial class EntryExecutor
             return true;
         }
 
-        (SqlCommandHead head, IReadOnlyList<SkippedStatement> skipped, int level, long steps) = (
+        (SqlCommandHead head, IReadOnlyList<SkippedStatement> skipped, int level, EntryMeter meter) = (
             _head,
             _skipped,
             _level,
-            _meter.Used
+            _meter
         );
         (_head, _skipped, _inTransaction) = (head with { AllOrNothing = true }, [], false);
-        _meter.Begin(SqlRequest.StepBudgetMax);
+        _meter = new EntryMeter();
+        _meter.Begin(SqlRequest.StepBudgetMax, isTimed: false);
         SqlFailure? failure = TemporaryScript.Run(session.Connection, image, RunRestoring);
         (_head, _skipped, _level, _inTransaction) = (head, skipped, level, _calls.AreOpen);
-        _meter.Begin(head.StepBudget);
-        _meter.Pay(steps);
+        _meter = meter;
         _answer.Begin(head.AnswerBytesMax);
         if (failure is not null)
         {
