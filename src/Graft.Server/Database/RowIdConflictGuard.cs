@@ -19,11 +19,13 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
     /// <summary>Whether a write should go through <see cref="ExecuteAsync"/>.</summary>
     /// <remarks>
     /// A write with a session sequence number is excluded, because a retry must get the result cached by the log.
+    /// So is a write with temporary objects or pragmas, which a transaction applies and returns differently.
     /// </remarks>
     internal bool ShouldHandle(SqlRequest request, WriteOptions options) =>
         options is { Session: 0, IsLocalOnly: false }
         && request.StepBudget <= SqlRequest.DefaultStepBudget
         && request.TimeLimit == TimeSpan.Zero
+        && request.Connection is null or { HasTemporary: false, Pragmas: PragmaFlags.None }
         && database.Machine.MayTakeOpenIds(request);
 
     /// <summary>

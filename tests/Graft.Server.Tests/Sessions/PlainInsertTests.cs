@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -104,6 +106,26 @@ public sealed class PlainInsertTests
 
         await CommitAsync(server, name);
         Assert.Equal("1 open,2 plain", await ReadAsync(server));
+    }
+
+    [Theory]
+    [InlineData("CREATE TEMP TABLE c(a); CREATE TEMP TRIGGER g INSERT ON t BEGIN INSERT INTO c VALUES (1); END")]
+    [InlineData("CREATE TABLE c(a REFERENCES t ON DELETE CASCADE); INSERT INTO c VALUES (1); PRAGMA foreign_keys=OFF")]
+    public async Task An_open_transaction_does_not_cost_an_insert_its_connections_state(string setup)
+    {
+        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "Connection state requires effects.");
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using SqliteServer server = await StartAsync();
+        await using ISqlConnection connection = SqlConnectionTests.Open(server);
+        await InsertAsync(server, "first");
+        await connection.ExecuteAsync([new(setup)], token);
+        await InsertAsync(server, "open", await BeginAsync(server));
+
+        SqlAnswer written = await connection.ExecuteAsync([new("REPLACE INTO t VALUES (1, 'plain')")], token);
+
+        Assert.Null(written.FirstFailure);
+        SqlAnswer read = await connection.ExecuteAsync([new("SELECT a FROM c")], token);
+        Assert.Equal(1, Assert.IsType<SqlRows>(read.Results[0]).Count);
     }
 
     private static string Inserted(int id) => $$"""200 {"results":[{"last_insert_id":{{id}},"rows_affected":1}]}""";

@@ -45,6 +45,8 @@ public sealed class StateValidationTests
         );
         await database.CommitAsync();
         ConnectionState view = StateWith("CREATE VIEW book AS SELECT * FROM author");
+        const string AllowedToAll =
+            "PRAGMA recursive_triggers=ON; PRAGMA legacy_alter_table=ON; PRAGMA writable_schema=ON";
         const string Sql = "SELECT *, changes() FROM book";
 
         SqlAnswer[] answers =
@@ -55,6 +57,7 @@ public sealed class StateValidationTests
         ];
 
         Assert.All(answers, static each => Assert.Equal(ResultCode.Authorization, each.Refusal?.Code));
+        Assert.Null((await WriteAsync(database, AllowedToAll, ConnectionState.Initial, "ada")).FirstFailure);
         Assert.Equal("1|5", TestDatabase.Text(await ReadAsync(database, Sql, new() { Changes = 5 }, "ada")));
     }
 

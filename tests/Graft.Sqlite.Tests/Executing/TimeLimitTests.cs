@@ -17,6 +17,22 @@ public sealed class TimeLimitTests
 
     private readonly VirtualTime _time = new();
 
+    [Fact]
+    public async Task Time_also_replaces_the_budget_of_a_connection_with_temporary_objects()
+    {
+        await using TestDatabase database = await OpenAsync();
+        var state = new ConnectionState { Temporary = TemporaryImage.Of([new("CREATE TABLE x(a)"u8.ToArray())]) };
+
+        SqlAnswer[] answers = await database.ExecuteAsync(
+            TestDatabase.Request(Expensive, Large) with
+            {
+                Connection = state,
+            }
+        );
+
+        Assert.Null(answers[0].FirstFailure);
+    }
+
     [Theory]
     [InlineData(0, 60)]
     [InlineData(1, 60)]
