@@ -100,6 +100,12 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "The certificate of {{ $labels.instance }}, or its CA certificate, expires within 30 days" }
 
+      - alert: GraftDiskFull
+        expr: max by (instance) (graft_disk_full) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} has no disk space for new data: run graft doctor" }
+
       - alert: GraftSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(graft_log_flush_duration_seconds_bucket[5m]))) > 0.1
         for: 5m

@@ -37,7 +37,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     // During a repair, the closed replica whose tree readers still see. An older tree would roll back mirrored files.
     private volatile IPageReplica? _damaged;
     private IDisk? _disk;
-    private volatile ReplicaSpace? _space;
+    private DiskAccount? _account;
+    private volatile DiskSpace? _space;
     private Action<string> _notice = static _ => { };
     private Action<Exception> _halt = static _ => { };
 
@@ -48,13 +49,22 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// Counts the space that the commits of incomplete transactions will need. Always false under rules 1.
     /// </summary>
     /// <inheritdoc/>
-    public bool IsDiskFull => _replica is TreeReplica tree && _space is { } space && space.IsShortOf(tree.PartsBytes);
+    public bool IsDiskFull =>
+        _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
     long IDiskStateMachine.StateBytes => _replica is TreeReplica tree ? tree.View.TotalBytes + tree.PartsBytes : 0;
 
     long IDiskStateMachine.ReclaimableBytes => (_replica as TreeReplica)?.ReclaimableBytes ?? 0;
+
+    long IDiskStateMachine.JournalBytes => (_replica as TreeReplica)?.JournalBytes ?? 0;
+
+    long IDiskStateMachine.PendingBytes => (_replica as TreeReplica)?.PendingBytes ?? 0;
+
+    long IDiskStateMachine.ReusableBytes => _space?.ReusableBytes ?? 0;
+
+    bool IDiskStateMachine.KnowsGrowth => true;
 
     /// <summary>The newest rules that this version can apply.</summary>
     internal static int RulesMax => SlotTable.Rules;
@@ -91,9 +101,19 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         _disk.CreateDirectory(string.Empty);
         if (options.Disk is null || options.MeasureDisk is not null)
         {
-            _space = new ReplicaSpace(options.MeasureDisk ?? (() => ReplicaSpace.Measure(directory)), time, text =>
-                _notice(text)
-            );
+            _space = new DiskSpace(
+                () =>
+                    options.MeasureDisk?.Invoke() is var (free, total) ? new(free, total) : DiskCapacity.Of(directory),
+                time,
+                _account
+            )
+            {
+                OnWaiting = () =>
+                    _notice(
+                        "The disk is full, so this node can't store changes to the application's files. "
+                            + "Free disk space."
+                    ),
+            };
         }
 
         TreeReplica? tree = TreeReplica.Exists(_disk) ? OpenTree() : null;
@@ -154,10 +174,14 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     void IDiskStateMachine.ReportTo(Action<string> notice, Action<Exception> halt) => (_notice, _halt) = (notice, halt);
 
+    void IDiskStateMachine.AttachDisk(DiskAccount account) => _account = account;
+
+    long IDiskStateMachine.GrowthOf(ReadOnlyMemory<byte> command) => (_replica as TreeReplica)?.GrowthOf(command) ?? 0;
+
     void IDiskStateMachine.ReclaimSpace(bool cancelsReaders) => (_replica as TreeReplica)?.Reclaim(cancelsReaders);
 
     /// <inheritdoc/>
-    public void Abandon() => _space?.Cancel();
+    public void Abandon() => _space?.CancelWaits();
 
     /// <inheritdoc/>
     public ValueTask CommitAsync(StateCommit commit)

@@ -17,6 +17,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     private const long EndBytesPerSecond = 1024 * 1024;
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMinutes(1);
 
+    private const int LoadAttempts = 3;
+
     private static readonly TimeSpan ProposalPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan OfferInterval = TimeSpan.FromSeconds(1);
 
@@ -144,16 +146,37 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         Stream sent = converted ?? source;
         var last = new WriteOptions { Timeout = EndTimeout + TimeSpan.FromSeconds(sent.Length / EndBytesPerSecond) };
         Scaled? scaled = progress is null ? null : new Scaled(progress, source.Length, sent.Length);
-        return await SendAsync(
-            sender,
-            sent,
-            lifetime,
-            static hash => Upload.EncodeEnd(hash),
-            last,
-            scaled,
-            cancellation,
-            UntilPreparedAsync
-        );
+        if (converted is not null && source is UploadFile buffer)
+        {
+            // The converted copy takes over the buffer's disk space.
+            buffer.SetLength(0);
+        }
+
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await SendAsync(
+                    sender,
+                    sent,
+                    lifetime,
+                    static hash => Upload.EncodeEnd(hash),
+                    last,
+                    scaled,
+                    cancellation,
+                    UntilPreparedAsync
+                );
+            }
+            catch (RejectedException aborted)
+                when (aborted.Reason == RejectReason.TimedOut
+                    && attempt < LoadAttempts
+                    && Machine.IsSpooled(sent.Length)
+                )
+            {
+                // A new leader lacks the earlier chunks.
+                sent.Position = 0;
+            }
+        }
     }
 
     /// <summary>

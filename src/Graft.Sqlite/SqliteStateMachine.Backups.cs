@@ -7,6 +7,9 @@ namespace Graft.Sqlite;
 /// </summary>
 public sealed partial class SqliteStateMachine
 {
+    // The leader's copy, the log, and the new database.
+    private const int LoadCopies = 3;
+
     /// <summary>
     /// Writes a backup of this node's current database, without Graft's internal tables. The result is an ordinary
     /// SQLite file.
@@ -25,18 +28,20 @@ public sealed partial class SqliteStateMachine
     /// <exception cref="OperationCanceledException">The backup was canceled.</exception>
     public async ValueTask BackupAsync(Stream target, bool vacuum = false, CancellationToken cancellation = default)
     {
-        await UseImageAsync(image =>
-            image.WriteAsync(
-                target,
-                // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file that
-                // is passed on.
-                static copy =>
-                    copy.Execute(
-                        $"PRAGMA secure_delete=ON; {WriterSession.WithoutOwnTables} PRAGMA journal_mode=DELETE"
-                    ),
-                cancellation,
-                vacuum
-            )
+        await UseImageAsync(
+            (image, token) =>
+                image.WriteAsync(
+                    target,
+                    // Overwrite the dropped tables: they hold other clients' results, which must not leak into a file
+                    // that is passed on.
+                    static copy =>
+                        copy.Execute(
+                            $"PRAGMA secure_delete=ON; {WriterSession.WithoutOwnTables} PRAGMA journal_mode=DELETE"
+                        ),
+                    token,
+                    vacuum
+                ),
+            cancellation
         );
     }
 
@@ -65,7 +70,7 @@ public sealed partial class SqliteStateMachine
     {
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(tables);
-        await UseImageAsync(image => image.DumpAsync(target, tables, cancellation));
+        await UseImageAsync((image, token) => image.DumpAsync(target, tables, token), cancellation);
     }
 
     /// <summary>
@@ -83,6 +88,7 @@ public sealed partial class SqliteStateMachine
         CancellationToken cancellation
     )
     {
+        await (Space?.ReclaimAsync(LoadCopies * source.Length, cancellation) ?? Task.CompletedTask);
         try
         {
             using var worker = new SqliteWorker("SQLite load", _services.Options.Inline);
@@ -97,6 +103,7 @@ public sealed partial class SqliteStateMachine
                 RejectReason.DiskFull,
                 "This node does not have enough disk space to check the database, which requires up to twice the "
                     + "database's size. Nothing was loaded. Free up disk space, or send the database to another node."
+                    + Space?.ExplainUsage()
             );
         }
         catch (Exception exception) when (exception is DiskException or SqliteException)
@@ -105,32 +112,44 @@ public sealed partial class SqliteStateMachine
         }
     }
 
+    /// <summary>Returns whether an uploaded database of this size goes to the <see cref="UploadSpool"/>.</summary>
+    internal bool IsSpooled(long bytes) => bytes >= (_replica as EffectsReplica)?.Spool.BytesMin;
+
     // Each copy stays on the database's disk until it has been consumed. Unlimited concurrent copies could fill the
     // disk and block all writes.
-    private async ValueTask UseImageAsync(Func<SqliteImage, ValueTask> write)
+    private async ValueTask UseImageAsync(
+        Func<SqliteImage, CancellationToken, ValueTask> write,
+        CancellationToken cancellation
+    )
     {
+        long bytes = DatabaseBytes;
+        using BackupLease? lease = Space is { } space
+            ? await space.LeaseAsync(bytes, cancellation)
+                ?? throw CreateFullError(
+                    "this node does not have enough free space for the temporary copy of the database that a backup "
+                        + $"requires ({DiskUsage.Format(bytes)})."
+                )
+            : null;
         try
         {
-            if (_services.Space?.HasSpaceFor(Interlocked.Increment(ref _copies) * DatabaseBytes) == false)
-            {
-                throw new SqliteException(
-                    ResultCode.Full,
-                    "The disk is full: this node does not have enough free space for the temporary copy of the "
-                        + "database that a backup requires."
-                );
-            }
-
             using SqliteImage image = TakeImage();
-            await write(image);
+            await write(image, lease?.Token ?? cancellation);
+        }
+        catch (Exception exception)
+            when (exception is OperationCanceledException or SqliteException && lease is { IsRevoked: true })
+        {
+            throw CreateFullError(
+                "the backup was canceled, because writes needed the space of its temporary copy. Add disk space, or "
+                    + "take the backup from a follower."
+            );
         }
         catch (SqliteException exception)
         {
             throw new QueryFailedException(exception);
         }
-        finally
-        {
-            _ = _services.Space is null ? 0 : Interlocked.Decrement(ref _copies);
-        }
+
+        QueryFailedException CreateFullError(string reason) =>
+            new(new SqliteException(ResultCode.Full, $"The disk is full: {reason}{Space?.ExplainUsage()}"));
     }
 
     // A backup starts on any thread, possibly just as the replication mode changes.

@@ -8,9 +8,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             ? effects.CanExecute
             : EngineConfig.InForce is not { } agreed || agreed.Value == EngineConfig.Current.Fingerprint.Value;
 
-    long IExecutingStateMachine.FreeBytes => _services.Space?.RecentFreeBytes ?? long.MaxValue;
+    long IExecutingStateMachine.FreeBytes => _services.Space?.Recent.FreeBytes ?? long.MaxValue;
 
-    long IExecutingStateMachine.DiskBytes => _services.Space?.DiskBytes ?? long.MaxValue;
+    long IExecutingStateMachine.DiskBytes => _services.Space?.Recent.TotalBytes ?? long.MaxValue;
 
     long IDiskStateMachine.StateBytes => DatabaseBytes;
 
@@ -19,9 +19,13 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     long IDiskStateMachine.ReclaimableBytes => (_replica as EffectsReplica)?.ReclaimableBytes ?? 0;
 
-    long IExecutingStateMachine.JournalBytes => (_replica as EffectsReplica)?.JournalBytes ?? 0;
+    long IDiskStateMachine.JournalBytes => (_replica as EffectsReplica)?.JournalBytes ?? 0;
 
-    long IExecutingStateMachine.PendingBytes => (_replica as EffectsReplica)?.PendingBytes ?? 0;
+    long IDiskStateMachine.ReusableBytes => _services.Space?.ReusableBytes ?? 0;
+
+    bool IDiskStateMachine.KnowsGrowth => _replica is EffectsReplica;
+
+    long IDiskStateMachine.PendingBytes => (_replica as EffectsReplica)?.PendingBytes ?? 0;
 
     bool IExecutingStateMachine.HasFlushingImages => _replica is EffectsReplica;
 
@@ -63,6 +67,15 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
 
+    /// <inheritdoc cref="ReplicaServices.Space"/>
+    internal DiskSpace? Space => _services.Space;
+
+    // The live pages are written to a copy and to the WAL, or to the executor's copy, the log and the new base file.
+    private long VacuumBytes => (_replica is EffectsReplica ? 3 : 2) * (DatabaseBytes - (Space?.ReusableBytes ?? 0));
+
+    private static bool IsVacuum(ReadOnlyMemory<byte> command) =>
+        SqlCommandCodec.PeekOwnKind(command) == SqlCommandKind.Vacuum;
+
     /// <summary>Pins the committed pages, for the simulator's comparisons; null under statement replication.</summary>
     internal ExecutorPin? PinPages() => (_replica as EffectsReplica)?.PinForExecutor();
 
@@ -76,7 +89,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     void IDiskStateMachine.ReclaimSpace(bool cancelsReaders) => (_replica as EffectsReplica)?.Reclaim(cancelsReaders);
 
-    void IDiskStateMachine.ReportShortagesTo(Action report) => _services.ReportShortage = report;
+    void IDiskStateMachine.AttachDisk(DiskAccount account) => _services.DiskAccount = account;
+
+    long IDiskStateMachine.SpaceFor(ReadOnlyMemory<byte> command) => IsVacuum(command) ? VacuumBytes : 0;
 
     string? IExecutingStateMachine.WhyNotSwitch()
     {
@@ -127,6 +142,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Activity = Activity,
             InitialSettings = _services.Options.InitialSettings,
             Space = _services.Space,
+            Spool = effects?.Spool,
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,

@@ -30,7 +30,6 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     // Whether the file from before the switch may be waiting for a snapshot. Not set while it is about to be deleted.
     private volatile bool _keepsReplaced;
     private NodeId _self;
-    private long _copies;
     private bool _disposed;
 
     /// <summary>Creates the state machine and loads the SQLite library. No database is opened yet.</summary>
@@ -169,8 +168,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
-        (!isDiskFull && CommandSender.Strip(command).Span is not [SqlFormat.Version, (byte)SqlCommandKind.Vacuum])
-        || DiskFullCommandFilter.Allows(command, isDiskFull, _services.Space);
+        IsVacuum(command) && Space is { } space
+            ? space.FreeBytes >= VacuumBytes
+            : !isDiskFull || DiskFullCommandFilter.Allows(command);
 
     /// <summary>The writer connection's VFS, for tests.</summary>
     internal SqliteVfs WriterFiles => Replica.Factory.Writer;

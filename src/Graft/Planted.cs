@@ -96,6 +96,11 @@ internal static partial class Planted
     internal const bool VersionIgnoresSilentMembers = Id == nameof(VersionIgnoresSilentMembers); // node.md, V1
     internal const bool VersionNotInSnapshot = Id == nameof(VersionNotInSnapshot); // G16
 
+    // Disk space.
+    internal const bool NoReclaimAfterRefusal = Id == nameof(NoReclaimAfterRefusal); // disk-space.md
+    internal const bool ReservationIgnoresWrite = Id == nameof(ReservationIgnoresWrite); // disk-space.md
+    internal const bool PinsNeverRevoked = Id == nameof(PinsNeverRevoked); // disk-space.md
+
     // Members.
     internal const bool RemovalForgotten = Id == nameof(RemovalForgotten); // E11
     internal const bool RemovedAsksOldMembersOnly = Id == nameof(RemovedAsksOldMembersOnly); // E11

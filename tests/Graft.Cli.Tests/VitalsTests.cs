@@ -306,6 +306,28 @@ public sealed class VitalsTests
         );
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_small_disk_needs_attention_only_if_its_node_says_so(bool isFull)
+    {
+        NodeVitals sent = Well with
+        {
+            DiskFree = Giga / 10,
+            DiskGrowth = 1,
+            DiskHolders = "log 67 MB",
+            IsDiskFull = isFull,
+        };
+        NodeVitals small = NodeVitals.TryRead(sent.Encode())!;
+
+        string status = StatusText.ForPeople(new ClusterId(42), View, Vitals(Well, small), TableFormat.Plain);
+        string doctor = Look(TimeSpan.FromDays(2), Well, small);
+
+        Assert.Equal(isFull, status.Contains("free up disk space", StringComparison.Ordinal));
+        Assert.Equal(isFull, status.Contains("disk usage: log 67 MB", StringComparison.Ordinal));
+        Assert.Equal(isFull, doctor.Contains("Disk usage: log 67 MB", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Doctor_passes_with_free_space_and_a_recent_backup()
     {

@@ -34,6 +34,28 @@ public sealed class TreeDiskTests : IAsyncDisposable
         Assert.False(_machine.IsDiskFull);
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(3, 2)]
+    public async Task Only_a_commit_that_enlarges_a_database_counts_as_growth(uint size, int addedPages)
+    {
+        PageRun run = await StartAsync();
+        byte[] page = new byte[Transaction.PageSize];
+        FirstPage.Magic.CopyTo(page);
+
+        // The header's page size and page count, big-endian.
+        (page[16], page[31]) = (Transaction.PageSize >> 8, 1);
+        await run.Begin("app.db", 1, Transaction.PageSize, 1).SendAsync((uint[])[1], page, isLast: true);
+        byte[] command = new byte[PageCommand.HeadSize("app.db") + PageSet.HeadBytes];
+        new PageCommand(PageCommandKind.Commit, 1, "app.db", 2, 0, Transaction.PageSize, size, default).WriteHead(
+            command
+        );
+
+        long growth = ((IDiskStateMachine)_machine).GrowthOf(command);
+
+        Assert.Equal(addedPages * Transaction.PageSize, growth);
+    }
+
     [Fact]
     public async Task A_write_to_a_full_disk_waits_without_blocking_readers_and_then_succeeds()
     {

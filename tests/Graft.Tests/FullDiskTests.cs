@@ -53,6 +53,40 @@ public sealed class FullDiskTests
         });
 
     [Fact]
+    public void An_in_memory_state_stops_growing_while_it_can_be_compacted_and_resumes_after_a_deletion() =>
+        MemoryCluster.Play(async cluster =>
+        {
+            const long Capacity = 3 << 20;
+            var disk = new SimulatedDisk(new SeededRandom(1)) { QuotaBytes = Capacity };
+            cluster.Around = static (_, _) => new GrowingMachine();
+            cluster.Configure = static (_, options) =>
+                (options.SegmentBytes, options.CommandBytesMax) = (128 << 10, 30_000);
+            cluster.ChangeSeams = (_, seams) =>
+                seams with
+                {
+                    Disk = disk,
+                    MeasureDisk = () => new DiskCapacity(Capacity - disk.UsedBytes, Capacity),
+                };
+            GraftNode node = await cluster.StartAsync("a");
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(() => AddAsync(200));
+            await MemoryCluster.WriteAsync(node, GrowingMachine.Clear);
+            await cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.Equal(RejectReason.DiskFull, full.Reason);
+            await AddAsync(40);
+
+            async Task AddAsync(int count)
+            {
+                for (int i = 0; i < count; i++)
+                {
+                    await MemoryCluster.WriteAsync(node, Large);
+                    await cluster.World.DelayAsync(TimeSpan.FromMilliseconds(10));
+                }
+            }
+        });
+
+    [Fact]
     public void A_full_follower_resumes_once_there_is_space() =>
         PlayOnFullDisk(
             async (cluster, follower, disk) =>

@@ -13,7 +13,7 @@ internal sealed class LogRetentionFloor
     private volatile bool _isSuspended;
     private volatile bool _isOver;
 
-    /// <summary>Whether retention is suspended because the log uses too much disk space.</summary>
+    /// <summary>Whether retention is suspended because this node has no data to archive.</summary>
     internal bool IsSuspended
     {
         get => _isSuspended;

@@ -335,7 +335,7 @@ internal static class ClusterChecks
 
     private static void AddDisks(Checks checks, IReadOnlyList<(string Node, NodeReport Report)> reports)
     {
-        (string Node, long Free, CheckLevel Level)[] disks =
+        (string Node, long Free, string Holders, CheckLevel Level)[] disks =
         [
             .. from each in reports
             where each.Report.Vitals.DiskFree is not null
@@ -344,20 +344,27 @@ internal static class ClusterChecks
             select (
                 each.Node,
                 free,
-                each.Report.Vitals.IsDiskFull
-                    ? CheckLevel.Fail
-                    : DiskSpaceCheck.LevelOf(free, each.Report.Vitals.DatabaseBytes ?? 0)
+                each.Report.Vitals.DiskHolders,
+                DiskVerdict.IsFull(each.Report.Vitals) ? CheckLevel.Fail
+                : DiskVerdict.IsLow(each.Report.Vitals) ? CheckLevel.Warn
+                : CheckLevel.Ok
             ),
         ];
-        foreach ((string node, long free, CheckLevel level) in disks.Where(static disk => disk.Level != CheckLevel.Ok))
+        foreach (
+            (string node, long free, string holders, CheckLevel level) in disks.Where(static disk =>
+                disk.Level != CheckLevel.Ok
+            )
+        )
         {
-            checks.Add(
-                level,
-                $"{node} has only {Words.Bytes(free)} of free disk space",
+            string advice =
                 level == CheckLevel.Fail
                     ? "a node that runs out of disk space rejects writes. Free up or add disk space now"
                     : "a snapshot and a restore each need as much free space as the database uses. "
-                        + "Free up or add disk space"
+                        + "Free up or add disk space";
+            checks.Add(
+                level,
+                $"{node} has only {Words.Bytes(free)} of free disk space",
+                holders.Length > 0 ? $"{advice}. Disk usage: {holders}" : advice
             );
         }
 

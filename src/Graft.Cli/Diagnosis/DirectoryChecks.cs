@@ -43,7 +43,7 @@ internal static class DirectoryChecks
             .MaxBy(static each => each.RootDirectory.FullName.Length);
         if (drive is { IsReady: true })
         {
-            bool isLow = DiskSpaceCheck.LevelOf(drive.AvailableFreeSpace, database: 0) != CheckLevel.Ok;
+            bool isLow = drive.AvailableFreeSpace < DiskBudget.ReserveOf(drive.TotalSize);
             checks.Add(
                 isLow ? CheckLevel.Fail : CheckLevel.Ok,
                 $"{Words.Bytes(drive.AvailableFreeSpace)} free on {drive.RootDirectory.FullName}",

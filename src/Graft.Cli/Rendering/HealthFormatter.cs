@@ -180,12 +180,12 @@ internal static class HealthFormatter
         }
 
         MemberView? full = view.Members.FirstOrDefault(member =>
-            vitals.Find(member.Node) is { IsDiskFull: true }
-            || (vitals.Find(member.Node)?.DiskFree is { } free && DiskSpaceCheck.LevelOf(free, 0) == CheckLevel.Fail)
+            vitals.Find(member.Node) is { } own && DiskVerdict.IsFull(own)
         );
         if (full is not null)
         {
-            return $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n";
+            return $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n"
+                + (vitals.Find(full.Node)!.DiskHolders is [_, ..] holders ? $"      disk usage: {holders}\n" : "");
         }
 
         return view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Repair.Length > 0) is { } repaired

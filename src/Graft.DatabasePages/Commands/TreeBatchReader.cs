@@ -17,6 +17,9 @@ internal sealed class TreeBatchReader
     internal static bool IsBatch(ReadOnlySpan<byte> command) =>
         command is [TreeBatch.Version, TreeBatch.Kind, ..] && command.Length >= TreeBatch.HeadBytes;
 
+    /// <summary>Returns the uncompressed size of a batch's operations.</summary>
+    internal static int LengthOf(ReadOnlySpan<byte> batch) => BinaryPrimitives.ReadInt32LittleEndian(batch[11..]);
+
     /// <summary>Returns whether a command is an uncompressed batch that only deletes and discards.</summary>
     internal static bool FreesSpace(ReadOnlyMemory<byte> command)
     {
@@ -48,7 +51,7 @@ internal sealed class TreeBatchReader
 
         Run = BinaryPrimitives.ReadUInt64LittleEndian(head[2..]);
         var packing = (PagePacking)head[10];
-        int length = BinaryPrimitives.ReadInt32LittleEndian(head[11..]);
+        int length = LengthOf(head);
         ReadOnlyMemory<byte> body = command[TreeBatch.HeadBytes..];
         if (packing == PagePacking.None)
         {

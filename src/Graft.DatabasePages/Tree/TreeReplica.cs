@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Pages;
 using Graft.Storage;
@@ -16,6 +17,7 @@ internal sealed class TreeReplica : IPageReplica
     private const int CopyBytes = 1 << 20;
 
     private readonly IDisk _disk;
+    private readonly DiskSpace? _space;
     private readonly PageStore _store;
     private readonly TreeLimits _limits;
 
@@ -43,13 +45,13 @@ internal sealed class TreeReplica : IPageReplica
     /// <param name="options">The options.</param>
     /// <param name="space">Waits when the disk is full. If null, the write fails.</param>
     /// <param name="halt">Called when the store fails, on any thread.</param>
-    internal TreeReplica(IDisk disk, PageOptions options, ReplicaSpace? space, Action<Exception> halt)
+    internal TreeReplica(IDisk disk, PageOptions options, DiskSpace? space, Action<Exception> halt)
     {
-        (_disk, _limits) = (disk, options.Limits);
+        (_disk, _limits, _space) = (disk, options.Limits, space);
         var store = new PageStoreOptions
         {
             Inline = options.Inline,
-            OnDiskFull = space is null ? null : space.WaitForSpace,
+            OnDiskFull = space is null ? null : space.Await,
             OnFailure = halt,
             FoldBytes = options.JournalBytesMax,
             FlushBytes = options.JournalBytesMax / FlushesPerFold,
@@ -81,6 +83,11 @@ internal sealed class TreeReplica : IPageReplica
 
     /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
     internal long ReclaimableBytes => _store.ReclaimableBytes;
+
+    internal long JournalBytes => _store.Sizes.JournalBytes;
+
+    /// <inheritdoc cref="PageStore.PendingBytes"/>
+    internal long PendingBytes => _store.PendingBytes;
 
     private Writer Current => _writer ?? throw new InvalidOperationException("The tree is not open.");
 
@@ -281,6 +288,29 @@ internal sealed class TreeReplica : IPageReplica
         PageStore.Destroy(_disk, StoreDirectory);
     }
 
+    /// <summary>Returns how much a command adds to the files and to <see cref="PartsBytes"/>. Thread-safe.</summary>
+    internal long GrowthOf(ReadOnlyMemory<byte> command)
+    {
+        if (TreeBatchReader.IsBatch(command.Span))
+        {
+            return Math.Max(0, TreeBatchReader.LengthOf(command.Span));
+        }
+
+        if (PageCommand.TryRead(command) is not { Kind: PageCommandKind.Part or PageCommandKind.Commit } pages)
+        {
+            return 0;
+        }
+
+        TreeView view = _view;
+        long before =
+            TreePath.Of(pages.Database) is { IsValid: true } path
+            && view.Find(path) is { Kind: TreeEntryKind.Database } node
+            && view.Files.TryGetValue(node.StoreFile, out DatabaseFile? file)
+                ? file.Bytes
+                : 0;
+        return Math.Max(0, ((long)pages.Size * pages.PageSize) - before - PartsBytes);
+    }
+
     // Disposing a file that the store has taken does nothing.
     private static void DisposeAll(Dictionary<int, StagedFile> files)
     {
@@ -301,6 +331,29 @@ internal sealed class TreeReplica : IPageReplica
             _pin.Dispose();
             (_view, _pin, _deferred) = (Current.State.View, pin, Current.Transactions.Deferred);
         }
+
+        if (_deferred is null && _space is { } space && space.IsTight(() => _view.TotalBytes))
+        {
+            space.ReusableBytes = MeasureFreePages(pin.Version);
+        }
+    }
+
+    // Reads the size of the largest database's freelist (https://sqlite.org/fileformat2.html#the_database_header).
+    private long MeasureFreePages(PageVersion version)
+    {
+        const int FreePageCountOffset = 36;
+        if (
+            _view.Files.IsEmpty
+            || _view.Files.MaxBy(static each => each.Value.Bytes) is not (var id, { Size: > 0 } file)
+        )
+        {
+            return 0;
+        }
+
+        byte[] first = new byte[file.PageSize];
+        version.File(id).Read(1, first);
+        uint count = BinaryPrimitives.ReadUInt32BigEndian(first.AsSpan(FreePageCountOffset));
+        return count < file.Size ? (long)count * file.PageSize : 0;
     }
 
     private void Begin(TreeState state) =>

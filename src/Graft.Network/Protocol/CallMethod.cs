@@ -98,6 +98,12 @@ public static class CallMethod
     internal const ushort CheckSwitch = 16;
 
     /// <summary>
+    /// Asks a member how much disk space it has for a group's writes, and makes it reclaim space if a write doesn't
+    /// fit. Request: <c>SpaceNeed</c>. Response: <c>SpaceReport</c>. Only nodes may call this method.
+    /// </summary>
+    internal const ushort Space = 19;
+
+    /// <summary>
     /// Asks whether a node serves <see cref="Backup"/>. No request body. The response is only a status.
     /// </summary>
     internal const ushort ProbeBackup = 20;

@@ -17,6 +17,9 @@ public sealed record NodeVitals
     private const byte FirstText = 128;
     private const byte PriorityField = 100;
     private const byte PriorityObstacleField = FirstText + PriorityField;
+    private const byte DiskGrowthField = 101;
+    private const byte DiskLowField = 102;
+    private const byte DiskHoldersField = FirstText + DiskGrowthField;
     private const int NumberBytesMax = 1 + WireWriter.VarintBytesMax;
 
     // Long enough for any message that we produce.
@@ -208,6 +211,15 @@ public sealed record NodeVitals
     /// <summary>The size of the data disk, in bytes.</summary>
     public long? DiskSize { get; init; }
 
+    /// <summary>How much data can be added before the disk counts as full. Null before 0.4.0.</summary>
+    internal long? DiskGrowth { get; init; }
+
+    /// <summary>Whether that is less than a tenth of the data.</summary>
+    internal bool IsDiskLow { get; init; }
+
+    /// <summary>What uses the disk, such as <c>data 90 MB, log 67 MB</c>. Empty before 0.4.0.</summary>
+    internal string DiskHolders { get; init; } = "";
+
     /// <summary>The size of the database files, in bytes.</summary>
     public long? DatabaseBytes { get; init; }
 
@@ -396,25 +408,23 @@ public sealed record NodeVitals
             writer.Write(text);
         }
 
-        return [.. body.AsSpan(0, writer.Position), .. EncodePriority()];
+        byte[] priority = LeaderPriority == 0 ? [] : EncodePair(PriorityField, LeaderPriority, LeaderPriorityObstacle);
+        byte[] disk = DiskGrowth is { } growth ? EncodePair(DiskGrowthField, growth, DiskHolders) : [];
+        byte[] low = IsDiskLow ? [DiskLowField, 1] : [];
+        return [.. body.AsSpan(0, writer.Position), .. priority, .. disk, .. low];
     }
 
-    private byte[] EncodePriority()
+    private static byte[] EncodePair(byte field, long number, string text)
     {
-        if (LeaderPriority == 0)
-        {
-            return [];
-        }
-
-        byte[] obstacle = Encoding.UTF8.GetBytes(LeaderPriorityObstacle);
-        int length = Math.Min(obstacle.Length, TextBytesMax);
+        byte[] utf8 = Encoding.UTF8.GetBytes(text);
+        int length = Math.Min(utf8.Length, TextBytesMax);
         byte[] fields = new byte[NumberBytesMax + 3 + length];
         var writer = new WireWriter(fields);
-        writer.Write(PriorityField);
-        writer.WriteVarint((ulong)LeaderPriority);
-        writer.Write(PriorityObstacleField);
+        writer.Write(field);
+        writer.WriteVarint((ulong)number);
+        writer.Write((byte)(FirstText + field));
         writer.Write((ushort)length);
-        writer.Write(obstacle.AsSpan(0, length));
+        writer.Write(utf8.AsSpan(0, length));
         return fields[..writer.Position];
     }
 
@@ -449,6 +459,7 @@ public sealed record NodeVitals
         field switch
         {
             PriorityObstacleField => vitals with { LeaderPriorityObstacle = text },
+            DiskHoldersField => vitals with { DiskHolders = text },
             FirstText => vitals with { Name = text },
             FirstText + 1 => vitals with { Version = text },
             FirstText + 2 => vitals with { Trouble = text },
@@ -479,6 +490,8 @@ public sealed record NodeVitals
         field switch
         {
             PriorityField => vitals with { LeaderPriority = number },
+            DiskGrowthField => vitals with { DiskGrowth = number },
+            DiskLowField => vitals with { IsDiskLow = number != 0 },
             0 => vitals with { Clock = At(number) },
             1 => vitals with { DiskFree = number },
             2 => vitals with { DiskSize = number },

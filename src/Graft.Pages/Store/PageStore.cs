@@ -48,6 +48,10 @@ internal sealed class PageStore : IDisposable
             _parts.Versions.PinsCanceled
         );
 
+    /// <summary>The amount by which the base files grow when the journal is folded. Thread-safe.</summary>
+    internal long PendingBytes =>
+        Math.Max(0, Math.Min(_parts.Index.Bytes, _parts.Versions.Newest.FileBytes - _parts.Generations.BaseBytes));
+
     /// <summary>The size of the files that <see cref="Reclaim"/> deletes if no pin needs them. Thread-safe.</summary>
     internal long ReclaimableBytes =>
         _parts.Health.IsUsable ? _parts.Index.ClosedBytes + _parts.Generations.RetiredBytes : 0;

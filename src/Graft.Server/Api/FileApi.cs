@@ -308,14 +308,7 @@ internal sealed class FileApi(
 
         try
         {
-            await using var file = new FileStream(
-                cluster.Options.NewUpload(),
-                FileMode.CreateNew,
-                FileAccess.ReadWrite,
-                FileShare.None,
-                bufferSize: 0,
-                FileOptions.DeleteOnClose
-            );
+            await using var file = new UploadFile(cluster.Options.NewUpload(), database.Machine?.Space);
             await load(file);
         }
         catch (InvalidDataException exception)

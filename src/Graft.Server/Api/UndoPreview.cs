@@ -57,7 +57,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         using var scratch = new ScratchSpace(
             path,
             CopiesMax * bytes,
-            () => ScratchSpace.FreeBytesAt(Path.GetDirectoryName(path)!),
+            () => DiskCapacity.Of(Path.GetFullPath(path)).FreeBytes,
             TimeProvider.System
         );
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, scratch.Exhausted);

@@ -296,7 +296,7 @@ internal sealed class NodeArchive : IAsyncDisposable
         }
     }
 
-    // Keeps the Raft log within the disk budget, and logs a message when archiving fails or recovers.
+    // Releases the Raft log on a node without data, and logs a message when archiving fails or recovers.
     private async Task WatchAsync()
     {
         string lastLogged = "";
@@ -305,9 +305,7 @@ internal sealed class NodeArchive : IAsyncDisposable
         {
             while (true)
             {
-                _needed.IsSuspended =
-                    Archived is { HasFullData: false }
-                    || (_settings.DataDirectory is { } directory && LogRetentionBudget.IsExceeded(directory));
+                _needed.IsSuspended = Archived is { HasFullData: false };
                 _ = FindCompleteIndex();
                 await CheckOtherTablesAsync();
                 string trouble = Health.Trouble;

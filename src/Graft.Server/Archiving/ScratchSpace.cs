@@ -39,13 +39,6 @@ internal sealed class ScratchSpace : IDisposable
     /// <summary>Canceled when only the reserved space is left.</summary>
     internal CancellationToken Exhausted => _exhausted.Token;
 
-    /// <summary>Returns the free space on the disk that holds a directory.</summary>
-    internal static long FreeBytesAt(string directory)
-    {
-        string full = Path.GetFullPath(directory);
-        return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(full)! : full).AvailableFreeSpace;
-    }
-
     internal string PathOf(string name) => Path.Join(_path, name);
 
     public void Dispose()

@@ -10,7 +10,6 @@ namespace Graft.Server;
 /// </remarks>
 internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
 {
-    private const long DiskFreeMin = 1L << 30;
     private const ulong FarBehind = 10_000;
     private const int TermsMax = 3;
 
@@ -299,14 +298,15 @@ internal sealed class ClusterAlarms(ClusterView cluster, Timeline timeline)
             };
         }
 
-        if (vitals.IsDiskFull || vitals.DiskFree < Math.Max(DiskFreeMin, 2 * (vitals.DatabaseBytes ?? 0)))
+        if (DiskVerdict.IsLow(vitals))
         {
             yield return new ClusterAlarm(
                 $"disk {report.Node}",
-                vitals.IsDiskFull || vitals.DiskFree < DiskFreeMin,
+                DiskVerdict.IsFull(vitals),
                 $"the disk of {node.Called} is nearly full",
                 "a node with a full disk rejects writes, and a snapshot needs as much free space as the size "
                     + "of the database"
+                    + (vitals.DiskHolders.Length > 0 ? $". Disk usage: {vitals.DiskHolders}" : "")
             );
         }
 

@@ -15,9 +15,6 @@ internal sealed class EffectsReplica : IReplica
     private const int FreePageCountOffset = 36;
     private const int FlushesPerFold = 4;
 
-    // The executor's copy, the log, and the new base file.
-    private const int VacuumCopies = 3;
-
     private readonly ReplicaServices _services;
     private readonly PageStore _store;
     private readonly EffectsWriter _writer;
@@ -52,6 +49,7 @@ internal sealed class EffectsReplica : IReplica
             }
         );
         _writer = new EffectsWriter(_store);
+        Spool = new UploadSpool(services.Files, services.Space, services.Time, options.WalBytesMax);
         _subscribers = services.Changes.Notifier;
         _stageChange = _subscribers.Stage;
         _settings = new SettingsLoader(services, _store, ReloadSettings);
@@ -78,15 +76,10 @@ internal sealed class EffectsReplica : IReplica
 
     public (int Count, long SavedBytes) Forks => (_open?.Forks.Count ?? 0, 0);
 
-    /// <summary>The amount by which the base file grows when the journal is folded. Thread-safe.</summary>
-    internal long PendingBytes
-    {
-        get
-        {
-            PageStoreSizes sizes = _store.Sizes;
-            return Math.Max(0, Math.Min(sizes.JournalBytes, sizes.FileBytes - sizes.BaseBytes));
-        }
-    }
+    internal UploadSpool Spool { get; }
+
+    /// <inheritdoc cref="PageStore.PendingBytes"/>
+    internal long PendingBytes => _store.PendingBytes;
 
     /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
     internal long ReclaimableBytes => _store.ReclaimableBytes;
@@ -167,7 +160,7 @@ internal sealed class EffectsReplica : IReplica
         bool isVacuum = _writer.Cause == ReplacementCause.Vacuum;
         bool isRestore = _writer.Cause == ReplacementCause.None;
         bool changesMode = !_services.Files.ReplicatesEffects;
-        bool wasTight = _services.Space is { IsTight: true };
+        bool wasTight = _services.Space?.IsTight(() => DatabaseBytes) == true;
         _writer.PrepareCommit(commit);
         if (changesMode)
         {
@@ -390,22 +383,15 @@ internal sealed class EffectsReplica : IReplica
         }
     }
 
-    // The free pages decide whether a VACUUM has enough disk space.
+    // The free pages decide whether a VACUUM has enough disk space, and whether new rows fit.
     private void CountFreePages()
     {
-        if (_services.Space is not { } space)
-        {
-            return;
-        }
-
-        space.VacuumCopies = VacuumCopies;
-        space.Refresh();
-        if (space.IsTight)
+        if (_services.Space is { } space && space.IsTight(() => DatabaseBytes))
         {
             using PagePin pin = _store.Pin(PinKind.Protected);
             Span<byte> first = stackalloc byte[PageBytes];
             StoredFile.Of(pin).Read(1, first);
-            space.SetReusable((long)BinaryPrimitives.ReadUInt32BigEndian(first[FreePageCountOffset..]) * PageBytes);
+            space.ReusableBytes = (long)BinaryPrimitives.ReadUInt32BigEndian(first[FreePageCountOffset..]) * PageBytes;
         }
     }
 
@@ -426,6 +412,7 @@ internal sealed class EffectsReplica : IReplica
         OpenGeneration? open = _open;
         _open = null;
         open?.Close();
+        Spool.Dispose();
         _settings.Dispose();
         _writer.Dispose();
         _store.Dispose();

@@ -30,6 +30,7 @@ internal sealed class ExecutorConnection : IDisposable
             _loads = new UploadAssembler(Session, host.Files, () => files.Open(host.Engine))
             {
                 Incoming = files.Replacement,
+                Spool = host.Spool,
             };
             Batch = new BatchTransaction(
                 Session,

@@ -39,6 +39,9 @@ internal sealed class ExecutorHost
     /// <summary>The disk's free space; null if it is not monitored.</summary>
     internal DiskSpace? Space { get; init; }
 
+    /// <summary>Collects large uploaded databases. If null, their chunks are stored in the database.</summary>
+    internal UploadSpool? Spool { get; init; }
+
     /// <summary>Pins the newest committed version of the database, from any thread. Null before the switch.</summary>
     internal Func<ExecutorPin>? Pin { get; init; }
 

@@ -23,7 +23,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         : base(host, partBytesMax)
     {
         _factory = Files.Open(host.Engine);
-        _scratch = new PageScratch(_factory, new TemporaryBudget(long.MaxValue, host.Space));
+        _scratch = new PageScratch(_factory, new TemporaryBudget(long.MaxValue, host.Space) { IsForWrite = true });
         _pages = new SpeculativePages(pin, last, _scratch);
         _deltas = new DeltaWriter(_pages, partBytesMax);
         _corruption = new CorruptionCheck(OpenToCheck, host.Time);

@@ -227,6 +227,7 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
                 RejectReason.DiskFull,
                 "The leader doesn't have enough free disk space to execute this write. Nothing was applied. Free up "
                     + "disk space, or change fewer rows in each request."
+                    + Host.Space?.ExplainUsage()
             );
         }
 

@@ -27,6 +27,9 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
         set => _current = value;
     }
 
+    /// <summary>Whether the files belong to the write that is being executed, and may use a snapshot's space.</summary>
+    internal bool IsForWrite { get; init; }
+
     /// <summary>Reserves space for a growing file.</summary>
     /// <returns>False if there is not enough space.</returns>
     internal bool TryTake(long bytes) => TryTake(bytes, _current);
@@ -38,10 +41,11 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     internal bool TryTake(long bytes, TemporaryShare? share)
     {
         long used = Interlocked.Add(ref _used, bytes);
+        space?.Ledger.AddTemporary(bytes);
         long own = share?.Add(bytes) ?? 0;
         if (_isShort || used >> CheckShift != (used - bytes) >> CheckShift)
         {
-            _isShort = space?.HasSpaceFor(1L << CheckShift) == false;
+            _isShort = space?.HasSpaceFor(Math.Max(bytes, 1L << CheckShift), yieldsToWrites: !IsForWrite) == false;
         }
 
         if (used <= bytesMax && own <= bytesMax / 2 && !_isShort)
@@ -60,6 +64,7 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     internal void Release(long bytes, TemporaryShare? share)
     {
         Interlocked.Add(ref _used, -bytes);
+        space?.Ledger.AddTemporary(-bytes);
         share?.Add(-bytes);
     }
 }

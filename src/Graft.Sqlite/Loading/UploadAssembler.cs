@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 /// <summary>
 /// Receives and assembles the chunks of an upload, which is either a replacement database or a long SQL script
 /// (docs/internals/sqlite.md, section 11). The chunks are stored in the batch's transaction, so every snapshot contains
-/// them and a node that joins mid-upload has them too.
+/// them and a node that joins mid-upload has them too. The exception is a database in the <see cref="Spool"/>.
 /// </summary>
 /// <param name="session">The current database.</param>
 /// <param name="files">The directory in which the new database is assembled.</param>
@@ -23,12 +23,18 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private const string ExpirySetting = "load expiry";
     private const string BytesSetting = "load bytes";
 
+    // The value of BytesSetting for a spooled upload. Release 0.3.0 then rejects further chunks as too large.
+    private const long Spooled = 2 * Upload.SizeMax;
+
     private PreparedLoad? _prepared;
     private string? _completedHash;
     private bool _isDatabase;
 
     /// <summary>The file in which <see cref="End"/> assembles a database.</summary>
     internal IncomingFile Incoming { get; init; } = IncomingFile.StateOf(files);
+
+    /// <summary>The leader's file for large databases; null under statement replication.</summary>
+    internal UploadSpool? Spool { get; init; }
 
     /// <summary>Whether a fully uploaded database is being assembled and checked. Thread-safe.</summary>
     internal bool IsPreparing => Volatile.Read(ref _prepared) is { IsDone: false };
@@ -77,6 +83,23 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             return session.Errors.NoUpload;
         }
 
+        bool isHeader = bytes.Span.StartsWith("SQLite format 3\0"u8);
+        if (offset == 0 && isHeader && Number(SizeSetting) >= Spool?.BytesMin && Number(BytesSetting) == 0)
+        {
+            session.SetSetting(BytesSetting, Spooled);
+        }
+
+        if (Spool is { } spool && Number(BytesSetting) == Spooled)
+        {
+            if (offset + bytes.Length > Number(SizeSetting))
+            {
+                return session.Errors.UploadTooLarge(Number(SizeSetting));
+            }
+
+            spool.Add(hash.Span, offset, bytes.Span);
+            return null;
+        }
+
         // Chunks occupy every node's database until the upload completes, so accept no more than the announced size.
         long arrived = Number(BytesSetting) - session.PieceLength(offset) + bytes.Length;
         if (arrived > Number(SizeSetting))
@@ -86,7 +109,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         session.AddPiece(offset, bytes.Span);
         session.SetSetting(BytesSetting, arrived);
-        _isDatabase = offset == 0 ? bytes.Span.StartsWith("SQLite format 3\0"u8) : _isDatabase;
+        _isDatabase = offset == 0 ? isHeader : _isDatabase;
         _completedHash = arrived == Number(SizeSetting) ? Convert.ToHexStringLower(hash.Span) : null;
         return null;
     }
@@ -111,6 +134,14 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         if (_prepared?.Finish(Convert.ToHexStringLower(hash.Span), out reason) is { } path)
         {
             Incoming.ReplaceWith(path);
+        }
+        else if (Spool is { } spool && Number(BytesSetting) == Spooled)
+        {
+            (long length, bool isIntact) = spool.MoveTo(Incoming, hash.Span, factory.Hashes);
+            reason =
+                isIntact && length == Number(SizeSetting)
+                    ? LoadedDatabase.Prepare(factory, files, Incoming.Path)
+                    : session.Errors.UploadMismatch(length, Number(SizeSetting));
         }
         else
         {
@@ -166,6 +197,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     internal void Clear()
     {
         EndPreparation();
+        Spool?.Dispose();
         session.Connection.Execute(
             $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', "
                 + $"'{SizeSetting}', '{ExpirySetting}', '{BytesSetting}')"

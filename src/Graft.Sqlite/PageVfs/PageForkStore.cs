@@ -15,16 +15,13 @@ internal sealed class PageForkStore : IDisposable
     /// <summary>Creates the store without opening any file.</summary>
     /// <param name="files">Provides the engine and the file system, and is retained until disposal.</param>
     /// <param name="pin">Pins the newest version of the generation.</param>
-    /// <param name="space">
-    /// The disk's free space; null if it is not monitored. The forks' writes may use a quarter, and so may results.
-    /// </param>
+    /// <param name="space">The disk's free space; null if it is not monitored.</param>
     internal PageForkStore(ConnectionFactory files, Func<IForkPin> pin, DiskSpace? space)
     {
-        long quarter = (space?.FreeBytes ?? long.MaxValue) / 4;
         files.Retain(PageVfs.Path);
         (_files, _pin) = (files, pin);
-        _scratch = new PageScratch(files, new TemporaryBudget(Math.Min(WriteBytesMax, quarter), space));
-        _resultBudget = new TemporaryBudget(Math.Min(ResultBytesMax, quarter), space);
+        _scratch = new PageScratch(files, new TemporaryBudget(WriteBytesMax, space));
+        _resultBudget = new TemporaryBudget(ResultBytesMax, space);
     }
 
     /// <summary>The number of forks, including idle and lost ones.</summary>

@@ -9,35 +9,33 @@ internal static class DiskFullCommandFilter
     // The log always has this much space left when the disk is considered full.
     private const int CommandBytesMax = 64 * 1024;
 
-    /// <summary>Whether a command may be appended to the log.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="isDiskFull">Whether the disk is full. Otherwise only a <c>VACUUM</c> can lack space.</param>
-    /// <param name="space">The disk's free space; null if free space is not monitored.</param>
-    internal static bool Allows(ReadOnlyMemory<byte> command, bool isDiskFull, DiskSpace? space)
+    /// <summary>Whether a command may be appended to the log although the disk is full.</summary>
+    internal static bool Allows(ReadOnlyMemory<byte> command)
     {
         try
         {
             SqlCommandKind kind = SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body);
-            return kind == SqlCommandKind.Vacuum
-                ? space?.HasSpaceToVacuum() ?? !isDiskFull
-                : !isDiskFull
+            return command.Length <= CommandBytesMax
+                && (
+                    kind
+                        is SqlCommandKind.Accounts
+                            or SqlCommandKind.ChangeRetention
+                            or SqlCommandKind.ExpireChanges
+                            or SqlCommandKind.Webhooks
+                            or SqlCommandKind.Setting
+                    || (kind == SqlCommandKind.Statements && FreesSpace(body))
                     || (
-                        command.Length <= CommandBytesMax
-                        && (
-                            kind
-                                is SqlCommandKind.Accounts
-                                    or SqlCommandKind.ChangeRetention
-                                    or SqlCommandKind.ExpireChanges
-                                    or SqlCommandKind.Webhooks
-                                    or SqlCommandKind.Setting
-                            || (kind == SqlCommandKind.Statements && FreesSpace(body))
+                        kind == SqlCommandKind.Transaction
+                        && Array.TrueForAll(TransactionCodec.Read(body, out _), static call =>
+                            call.Body.IsEmpty || FreesSpace(call.Body)
                         )
-                    );
+                    )
+                );
         }
         catch (SqlFormatException)
         {
             // A malformed command is rejected when it is applied.
-            return !isDiskFull;
+            return false;
         }
     }
 

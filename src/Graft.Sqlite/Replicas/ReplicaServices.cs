@@ -89,8 +89,8 @@ internal sealed class ReplicaServices
     /// <summary>Halts the node, from any thread. Null unless a node drives the machine.</summary>
     internal Action<Exception>? Halt { get; set; }
 
-    /// <summary>Asks the node to reclaim disk space, from any thread. Null unless a node drives the machine.</summary>
-    internal Action? ReportShortage { get; set; }
+    /// <summary>The link to the node's disk governor. Null unless a node drives the machine.</summary>
+    internal DiskAccount? DiskAccount { get; set; }
 
     /// <summary>Whether the database is being rebuilt after damage, and must not be read. Thread-safe.</summary>
     internal bool IsRepairing
@@ -118,12 +118,17 @@ internal sealed class ReplicaServices
         OnDiskFull = Options.OnDiskFull;
         if (Options is { Disk: null, Inline: false } or { FreeBytes: not null })
         {
-            var space = Options.FreeBytes is { } free
-                ? new DiskSpace(free, DatabaseBytes)
-                : new DiskSpace(DiskSpace.FreeOn(directory), DatabaseBytes, DiskSpace.SizeOf(directory));
-            space.OnShortage = ReportShortage;
-            _space = space;
-            OnDiskFull = space.Await;
+            Func<DiskCapacity> measure = Options.FreeBytes is { } free
+                ? () => new DiskCapacity(free(), long.MaxValue)
+                : () => DiskCapacity.Of(directory);
+#pragma warning disable RS0030 // A real disk fills in real time.
+            _space = new DiskSpace(measure, TimeProvider.System, DiskAccount);
+#pragma warning restore RS0030
+            OnDiskFull = _space.Await;
+        }
+        else if (DiskAccount?.MeasureNodeDisk is { } simulated)
+        {
+            _space = new DiskSpace(simulated, Time, DiskAccount);
         }
 
         _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space);
@@ -194,8 +199,6 @@ internal sealed class ReplicaServices
                 "This node is repairing its copy of the database. Try again, or use another node."
             )
             : part ?? throw NotOpen;
-
-    private long DatabaseBytes() => _current()?.DatabaseBytes ?? 0;
 
     private void Suspect(SqliteException failure) => _current()?.Suspect(failure);
 

@@ -27,10 +27,7 @@ internal sealed class ForkStore : IDisposable
     /// <summary>Creates the store without opening any file.</summary>
     /// <param name="connections">The writer's connection factory.</param>
     /// <param name="path">The database's path.</param>
-    /// <param name="bytesMax">
-    /// The disk limit for saved pages, and separately for the forks' own writes. Each is capped at a quarter of the
-    /// free space.
-    /// </param>
+    /// <param name="bytesMax">The disk limit for saved pages, and separately for the forks' own writes.</param>
     /// <param name="space">The disk's free space; null if it is not monitored.</param>
     internal unsafe ForkStore(
         ConnectionFactory connections,
@@ -39,12 +36,10 @@ internal sealed class ForkStore : IDisposable
         DiskSpace? space = null
     )
     {
-        long quarter = (space?.FreeBytes ?? long.MaxValue) / 4;
-        bytesMax = Math.Min(bytesMax, quarter);
         connections.Retain(path);
         (Connections, _path) = (connections, path);
         _writeBudget = new TemporaryBudget(bytesMax, space);
-        _resultBudget = new TemporaryBudget(Math.Min(ResultBytesMax, quarter), space);
+        _resultBudget = new TemporaryBudget(ResultBytesMax, space);
         var savedPagesBudget = new TemporaryBudget(bytesMax, space);
         _pageSaver = new CopyOnWritePageSaver(connections.Writer, () =>
             new ScratchBytes(NewFile, SavedChunksInMemory, savedPagesBudget)

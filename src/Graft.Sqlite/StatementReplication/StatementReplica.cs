@@ -546,13 +546,7 @@ internal sealed class StatementReplica : IReplica
     // immediately.
     private void CheckDiskSpace()
     {
-        if (_services.Space is not { } space)
-        {
-            return;
-        }
-
-        space.Refresh();
-        if (space.IsTight)
+        if (_services.Space is { } space && space.IsTight(() => DatabaseBytes))
         {
             if (Database.Batch.TakeVacuumed())
             {
@@ -561,7 +555,7 @@ internal sealed class StatementReplica : IReplica
             }
 
             using SqliteStatement free = Database.Session.Connection.Prepare("PRAGMA freelist_count");
-            space.SetReusable(free.StepOrThrow() ? free.Integer(0) * PageBytes : 0);
+            space.ReusableBytes = free.StepOrThrow() ? free.Integer(0) * PageBytes : 0;
         }
     }
 

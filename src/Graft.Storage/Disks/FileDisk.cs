@@ -149,19 +149,8 @@ public sealed class FileDisk : IDisk
     /// <summary>Returns the free space of the file system in bytes, or zero if it can't be determined.</summary>
     internal long MeasureFreeBytes() => Measure() is var disk && disk != DiskCapacity.Unknown ? disk.FreeBytes : 0;
 
-    /// <summary>Measures the file system. One that reports no size counts as unknown.</summary>
-    internal DiskCapacity Measure()
-    {
-        try
-        {
-            var drive = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(_root)! : _root);
-            return drive.TotalSize is > 0 and var total ? new(drive.AvailableFreeSpace, total) : DiskCapacity.Unknown;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return DiskCapacity.Unknown;
-        }
-    }
+    /// <summary>Measures the file system.</summary>
+    internal DiskCapacity Measure() => DiskCapacity.Of(_root);
 
     /// <inheritdoc/>
     public void Rename(string file, string newPath)

@@ -30,7 +30,7 @@ public sealed partial class WriteAheadLog
     private bool _isMark;
     private bool _isCrowded;
 
-    /// <summary>The disk space used by the segments, including spares, in bytes. Writer thread only.</summary>
+    /// <summary>The size of the segments and spares, in bytes. May be stale on other threads.</summary>
     public long DiskBytes => (_segments.Count + _spares.Count) * _options.SegmentBytes;
 
     /// <summary>The size of a segment, in bytes.</summary>

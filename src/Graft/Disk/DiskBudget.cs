@@ -8,7 +8,13 @@ namespace Graft;
 /// </summary>
 internal readonly record struct DiskBudget
 {
+    /// <summary>A size that no disk has, and that can be added to others without an overflow.</summary>
+    internal const long Unlimited = 1L << 60;
+
     private const long ReserveMax = 256 << 20;
+
+    // SQLite's WAL at its usual size, plus the database's growth in a checkpoint.
+    private const long ApplyReserveMax = 48 << 20;
 
     // Until writes are affected, a snapshot must free at least this fraction of its own size.
     private const int WorthwhilePart = 4;
@@ -24,6 +30,11 @@ internal readonly record struct DiskBudget
 
     /// <summary>The size that a new snapshot would have, or zero if the state machine doesn't report it.</summary>
     internal long StateBytes { get; init; }
+
+    /// <summary>Whether only the state's snapshots are on the disk.</summary>
+    internal bool IsInMemory { get; init; }
+
+    internal bool ReplicatesEffects { get; init; }
 
     /// <summary>The copies of the state that exist while a snapshot is written, including the snapshot.</summary>
     internal int SnapshotCopies { get; init; }
@@ -43,22 +54,29 @@ internal readonly record struct DiskBudget
     /// <summary>The size of the received entries that will be written to the log, and then to the state.</summary>
     internal long IncomingBytes { get; init; }
 
+    /// <summary>The space of the node's temporary files and backups.</summary>
+    internal long BorrowedBytes { get; init; }
+
     internal long FreeBytes => Math.Min(NodeDisk.FreeBytes, StateDisk.FreeBytes);
+
+    /// <summary>The best estimate of the state's size.</summary>
+    internal long SnapshotBytes => StateBytes > 0 ? StateBytes : NewestBytes;
 
     /// <summary>The free space that the next snapshot needs, or that the current one still needs.</summary>
     internal long SnapshotCost =>
         WrittenBytes is { } written ? Math.Max(0, SnapshotBytes - written) : SnapshotCopies * SnapshotBytes;
 
-    /// <summary>Whether only the space for a snapshot and the reserve for deletions are left.</summary>
-    internal bool IsShort => Headroom < Reserve;
-
     /// <summary>
-    /// Whether reclaiming must start in order to end before space is short. A state of unknown size may have grown as
-    /// much as the log.
+    /// Whether only the space for a snapshot and the reserve for deletions are left. Temporary files and backups may
+    /// borrow most of the reserve.
     /// </summary>
-    internal bool IsLow =>
-        Headroom - (StateBytes == 0 ? SnapshotCopies * BytesSinceSnapshot : 0)
-        < Reserve + Math.Max(Reserve, SnapshotBytes / 2);
+    internal bool IsShort => Headroom < Math.Max(ReserveMin, Reserve - BorrowedBytes);
+
+    /// <summary>Whether any more entries could make the snapshot fail.</summary>
+    internal bool IsExhausted => Headroom < Math.Min(Reserve, 2 * Margin);
+
+    /// <summary>Whether reclaiming must start in order to end before space is short.</summary>
+    internal bool IsLow => WorstHeadroom < Reserve + Math.Max(Reserve, SnapshotBytes / 2);
 
     /// <summary>
     /// The space that a deletion may always use. Otherwise nothing could be deleted after another program has filled
@@ -69,34 +87,60 @@ internal readonly record struct DiskBudget
     /// <summary>The uncertainty of the budget. The log and the journal each return only whole segments.</summary>
     internal long Margin => Math.Min(SegmentBytes, Reserve * 2 / 5);
 
-    private long Reserve => Math.Min(ReserveMax, Math.Min(NodeDisk.TotalBytes, StateDisk.TotalBytes) / 10);
+    /// <summary>The space that writes may take, so that a snapshot still fits afterwards.</summary>
+    internal long AvailableBytes =>
+        Math.Min(Unlimited, Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes)) - PendingBytes - SnapshotCost;
 
-    private long SnapshotBytes => StateBytes > 0 ? StateBytes : NewestBytes;
+    /// <summary>The part of the snapshot's space that a write may use, if it frees as much again.</summary>
+    internal long LendableBytes => WrittenBytes is null ? SnapshotCost : 0;
+
+    private long Reserve => ReserveOf(Math.Min(NodeDisk.TotalBytes, StateDisk.TotalBytes));
+
+    private long ReserveMin => Math.Min(Reserve, 3 * Margin);
 
     private long Headroom => FreeBytes - PendingBytes - (2 * IncomingBytes) - SnapshotCost;
 
-    /// <summary>Returns the space that a write may take, so that a snapshot still fits afterwards.</summary>
-    /// <param name="overwrittenBytes">The part of the write that is freed when the journal is folded.</param>
-    /// <param name="replacesState">Whether the write frees the old state, whose space the snapshot then uses.</param>
-    internal long AvailableFor(long overwrittenBytes, bool replacesState)
+    // A state of unknown size may have grown as much as the log.
+    private long WorstHeadroom => Headroom - (StateBytes == 0 ? SnapshotCopies * BytesSinceSnapshot : 0);
+
+    /// <summary>Returns the free space that a state machine keeps for the commands that are in the log.</summary>
+    /// <param name="disk">The state's disk.</param>
+    /// <param name="reusableBytes">The unused space in the state. With enough of it, only the journal grows.</param>
+    internal static long ApplyReserve(DiskCapacity disk, long reusableBytes = 0)
     {
-        long freedFirst =
-            WrittenBytes is not null ? 0
-            : replacesState ? SnapshotCost
-            : Math.Clamp(overwrittenBytes - SegmentBytes, 0, SnapshotCost);
-        return Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes) - PendingBytes - SnapshotCost + freedFirst;
+        long reserve = Math.Min(ApplyReserveMax, ReserveOf(disk.TotalBytes));
+        return reusableBytes < reserve ? reserve : reserve / 3;
     }
 
     /// <summary>
-    /// Returns how much the state may grow, so that space isn't short once everything has been reclaimed. The disk then
-    /// holds the state and its snapshot, and has space for the next snapshot.
+    /// Returns the free space that the temporary files of queries and transactions must leave. The first few may use
+    /// the snapshot's space, so that a full node still serves reads.
+    /// </summary>
+    internal static long KeptFromReaders(DiskCapacity disk, long snapshotCost, long temporaryBytes) =>
+        ApplyReserve(disk) + (temporaryBytes > ReserveOf(disk.TotalBytes) / 4 ? snapshotCost : 0);
+
+    /// <summary>Returns whether a state may be near its size limit, or may lack the space to be rewritten.</summary>
+    internal static bool IsTight(DiskCapacity disk, long stateBytes) =>
+        disk.FreeBytes < (2 * ReserveOf(disk.TotalBytes)) + (3 * stateBytes);
+
+    /// <summary>Returns whether writes can continue while a temporary file of this size exists.</summary>
+    internal bool CanLend(long bytes) => Headroom - bytes >= ReserveMin;
+
+    /// <summary>
+    /// Returns how large the state may become, so that space isn't short once everything has been reclaimed. The disk
+    /// then holds the state and its snapshot, and has space for the next snapshot of any group.
     /// </summary>
     /// <param name="reclaimableBytes">The space of the log and the journal.</param>
-    internal long GrowthMax(long reclaimableBytes)
+    /// <param name="otherSnapshotCost">The largest snapshot cost among the other groups.</param>
+    internal long StateBytesMax(long reclaimableBytes, long otherSnapshotCost)
     {
-        long returned = reclaimableBytes + NewestBytes + (WrittenBytes ?? 0);
-        long kept = PendingBytes + (2 * SnapshotBytes) + Reserve + (2 * Margin);
-        return (NodeDisk.FreeBytes / 3) + ((returned - kept) / 3);
+        int stored = IsInMemory ? 1 : 2;
+        long held = (IsInMemory ? 0 : SnapshotBytes - PendingBytes) + NewestBytes + (WrittenBytes ?? 0);
+
+        // Only under effects replication does a shortage reject writes. Other groups may use part of the reserve.
+        long kept = ReplicatesEffects ? Reserve + (2 * Margin) : ReserveMin;
+        long pool = Math.Min(Unlimited, NodeDisk.FreeBytes) + reclaimableBytes + held - kept;
+        return Math.Max(0, Math.Min(pool / (stored + SnapshotCopies), (pool - otherSnapshotCost) / stored));
     }
 
     /// <summary>Returns whether a snapshot frees enough space for its cost.</summary>
@@ -104,5 +148,8 @@ internal readonly record struct DiskBudget
     /// <param name="pressure">The node's pressure.</param>
     internal bool IsSnapshotWorthwhile(long logBytes, DiskPressure pressure) =>
         logBytes - Math.Max(0, SnapshotBytes - NewestBytes)
-        > (pressure == DiskPressure.Urgent ? 0 : SnapshotBytes / WorthwhilePart);
+        > (pressure == DiskPressure.Urgent || WorstHeadroom < Reserve ? 0 : SnapshotBytes / WorthwhilePart);
+
+    /// <summary>Returns the space that stays free for deletions on a disk of this size.</summary>
+    internal static long ReserveOf(long totalBytes) => Math.Min(ReserveMax, totalBytes / 10);
 }

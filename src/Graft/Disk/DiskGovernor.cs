@@ -21,9 +21,12 @@ internal sealed class DiskGovernor(
     Action wakeGroups
 ) : IDeadline
 {
+    internal static readonly TimeSpan MeasurementAgeUnderPressure = TimeSpan.FromMilliseconds(2);
+
+    private const long RetainedLogBytesMax = 4L << 30;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MeasurementAgeMax = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MeasurementAgeUnderPressure = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
 
@@ -39,8 +42,49 @@ internal sealed class DiskGovernor(
 
     internal WriteAheadLog Log => log;
 
+    internal DiskLedger Ledger { get; } = new();
+
+    internal Func<DiskCapacity>? MeasureNow => measure;
+
+    internal bool CanMeasure => measure is not null;
+
+    /// <summary>What uses the disk; null if the disk can't be measured.</summary>
+    internal DiskUsage? Usage
+    {
+        get
+        {
+            DiskCapacity disk = Measure(deadlines.Now);
+            if (disk == DiskCapacity.Unknown || Ledger.ListGroups() is not [_, ..] groups)
+            {
+                return null;
+            }
+
+            (string Name, long Bytes)[] own =
+            [
+                ("data", groups.Sum(static group => group.StateBytes)),
+                ("journal", groups.Sum(static group => group.JournalBytes)),
+                ("snapshots", groups.Sum(static group => group.SnapshotBytes)),
+                ("log", log.DiskBytes),
+                ("temporary files", Ledger.TemporaryBytes),
+                ("backups", Ledger.BackupBytes),
+            ];
+            long other = disk.TotalBytes - disk.FreeBytes - own.Sum(static holder => holder.Bytes);
+            GroupUsage largest = groups.MaxBy(static group => group.StateBytes + group.SnapshotBytes);
+            return new DiskUsage(disk.FreeBytes, largest.GrowthBytes, [.. own, ("other files", Math.Max(0, other))])
+            {
+                IsLow = largest.GrowthBytes < largest.StateBytes / 10,
+            };
+        }
+    }
+
     /// <summary>The highest pressure that any group reports.</summary>
     internal DiskPressure Pressure => _pressure;
+
+    /// <summary>Whether the log may keep entries that only the archive needs.</summary>
+    /// <remarks>One oversized request also causes urgent pressure, and a small log wouldn't make it fit.</remarks>
+    internal bool MayRetainLog =>
+        log.DiskBytes <= RetainedLogBytesMax
+        && (_pressure != DiskPressure.Urgent || log.DiskBytes <= Volatile.Read(ref _freeBytes) / 4);
 
     /// <summary>Whether any group is taking a snapshot to free space.</summary>
     internal bool HasLeases => Volatile.Read(ref _leases) > 0;
@@ -125,6 +169,9 @@ internal sealed class DiskGovernor(
             _leases--;
         }
     }
+
+    /// <summary>Cancels the oldest backup, outside the caller's turn.</summary>
+    internal void RevokeBackup() => lane.Post(Ledger.RevokeOldestBackup);
 
     private void Check()
     {

@@ -45,17 +45,6 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     long DiskBytes => long.MaxValue;
 
     /// <summary>
-    /// The size of the committed effects that are not in their final place. Read like <see cref="FreeBytes"/>.
-    /// </summary>
-    long JournalBytes => 0;
-
-    /// <summary>
-    /// The disk space that committed effects will still take when they move to their final place. Read like
-    /// <see cref="FreeBytes"/>.
-    /// </summary>
-    long PendingBytes => 0;
-
-    /// <summary>
     /// Returns whether a command asks a group that still replicates commands to switch to effects. The leader passes
     /// such a command to an executor after all earlier entries have been applied. Called from any thread.
     /// </summary>

@@ -508,7 +508,7 @@ internal sealed class EffectsPipeline
     {
         _executor.Recover();
         RejectedException? rejection = _validator.ValidateLogSpace();
-        if (rejection is not null || !_validator.Space.TryAdmit(job, now, out rejection))
+        if (rejection is not null || !_validator.Admission.TryAdmit(job, now, out rejection))
         {
             if (rejection is null)
             {

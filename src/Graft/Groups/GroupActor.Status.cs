@@ -15,6 +15,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="DamageRepair.Recent"/>
     internal string? RecentRepair => _repair.Damage.Recent;
 
+    /// <inheritdoc cref="DiskGovernor.Usage"/>
+    internal DiskUsage? DiskUsage => _services.Disk.Usage;
+
     /// <summary>The jobs that wait for the executor. For tests only: the value is owned by the group's turn.</summary>
     internal int JobsQueued => _writes.Pipeline?.JobsQueued ?? 0;
 
@@ -35,6 +38,10 @@ internal sealed partial class GroupActor
             return Compose(null, _services.Clock.Now);
         }
     }
+
+    /// <inheritdoc cref="GroupSpace.ReportToLeader"/>
+    internal Task<SpaceReport> ReportSpaceAsync(SpaceNeed need) =>
+        _inbox.InvokeAsync<SpaceReport>((done, now) => done.SetResult(_writes.Space.ReportToLeader(need, now)));
 
     private GroupStatus Compose(RaftStatus? raft, Instant now)
     {
@@ -60,7 +67,10 @@ internal sealed partial class GroupActor
                 _log.Failure?.Message,
                 raft?.DiskOwesFor ?? TimeSpan.Zero,
                 _services.Flushes.Last
-            ),
+            )
+            {
+                Usage = IsDiskFull ? DiskUsage : null,
+            },
             Pending = isAlive
                 ? new PendingStatus(
                     _writes.Appended.Count,

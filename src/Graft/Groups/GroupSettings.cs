@@ -31,9 +31,6 @@ internal sealed record GroupSettings
     /// <summary>The minimum log size after the newest snapshot that triggers another snapshot, in bytes.</summary>
     internal long SnapshotLogBytes { get; init; } = 64 << 20;
 
-    /// <summary>The log after the newest snapshot must also be at least this many times that snapshot's size.</summary>
-    internal int SnapshotRatio { get; init; } = 4;
-
     /// <summary>The number of entries before a snapshot that are retained for slightly lagging followers.</summary>
     internal ulong TrailingEntries { get; init; } = 10_000;
 
@@ -55,4 +52,25 @@ internal sealed record GroupSettings
     internal SuccessorRanks? Successors { get; init; }
 
     internal int SnapshotsKept { get; init; } = 2;
+
+    /// <summary>Returns the size of the log after a snapshot that triggers the next snapshot.</summary>
+    /// <remarks>
+    /// A multiple of the snapshot's size keeps snapshots a fraction of all disk writes. Under effects replication the
+    /// node must stay within six times its state. The state and two snapshots take three shares, and one is for the
+    /// trailing log and the writes during a snapshot. The journal's fixed size comes out of the other two.
+    /// </remarks>
+    internal long LogBytesMax(long snapshotBytes, bool replicatesEffects) =>
+        Math.Max(
+            SnapshotLogBytes,
+            replicatesEffects ? 2 * Math.Max(0, snapshotBytes - SnapshotLogBytes) : 4 * snapshotBytes
+        );
+
+    /// <summary>
+    /// Returns the size of the log before a snapshot that is retained. A follower that lags by more than the snapshot's
+    /// size catches up faster from the snapshot.
+    /// </summary>
+    internal long TrailingBytesMax(long snapshotBytes, bool replicatesEffects) =>
+        replicatesEffects
+            ? Math.Max(SnapshotLogBytes / 2, snapshotBytes / 4)
+            : Math.Max(SnapshotLogBytes, snapshotBytes);
 }

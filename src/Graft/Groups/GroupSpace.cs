@@ -4,19 +4,19 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Decides whether a group's writes proceed, wait or are rejected for lack of disk space, and reports every shortage to
-/// the <see cref="DiskGovernor"/> (docs/internals/disk-space.md).
+/// Tracks the disk space that a group has on this node, and reports every shortage to the <see cref="DiskGovernor"/>
+/// (docs/internals/disk-space.md).
 /// </summary>
 internal sealed class GroupSpace
 {
-    // How long a shortage delays writes before they are rejected. Half of the default timeout of a call.
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+    /// <summary>How long a shortage delays writes before they are rejected. Half of a call's default timeout.</summary>
+    internal static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>The same limit while a snapshot is being written to end the shortage.</summary>
+    internal static readonly TimeSpan SnapshotWait = TimeSpan.FromSeconds(30);
 
     // How long reclaiming continues after a rejection, for the client's retry.
     private static readonly TimeSpan DemandTime = TimeSpan.FromSeconds(2);
-
-    // Deleting data doesn't shrink the state, so only the absence of rejections shows that new data fits again.
-    private static readonly TimeSpan CapacityTime = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(500);
 
@@ -30,51 +30,66 @@ internal sealed class GroupSpace
     private readonly IDiskStateMachine? _machine;
     private readonly IExecutingStateMachine? _executing;
     private readonly SpaceReclaimer _reclaimer;
-    private readonly AdmittedEffects _admitted = new();
+
+    // The backups and uploads that wait for space.
+    private readonly List<(long Bytes, Instant Since, TaskCompletionSource Done)> _waiters = [];
     private DiskBudget _budget;
     private DiskPressure _reported;
     private Instant _sizeStateAt = Instant.DistantPast;
     private Instant _shortSince = Instant.Never;
+    private Instant _checkAt = Instant.DistantPast;
     private (DiskPressure Pressure, Instant Until) _demand = (DiskPressure.None, Instant.DistantPast);
-
-    // Since when executions have lacked space, or Never if the last one was admitted.
-    private Instant _unfitSince = Instant.Never;
-    private Instant _atCapacityUntil = Instant.DistantPast;
-    private long _logBytes;
     private (long Bytes, bool IsStaging) _measuredAfter;
 
-    internal GroupSpace(
-        DiskGovernor governor,
-        GroupId group,
-        RaftCore core,
-        LocalLog log,
-        ApplyPipeline apply,
-        Snapshotter snapshots,
-        LeadershipDeferral deferral,
-        IDiskStateMachine? machine,
-        GroupInbox inbox
-    )
+    internal GroupSpace(WritePath path)
     {
-        (_governor, _group, _core, _log, _apply, _snapshots) = (governor, group, core, log, apply, snapshots);
-        (_deferral, _machine, _executing) = (deferral, machine, machine as IExecutingStateMachine);
-        _reclaimer = new SpaceReclaimer(governor, group, core, log, apply, snapshots, machine);
-        machine?.ReportShortagesTo(() => inbox.Post(now => RecordDemand(DiskPressure.Low, now)));
+        (_governor, _group, _core, _log) = (path.Services.Disk, path.Settings.Group, path.Core, path.Log);
+        (_apply, _snapshots, _deferral) = (path.Apply, path.Snapshots, path.Deferral);
+        (_machine, _executing) = (path.Applier.OnDisk, path.Applier.OnDisk as IExecutingStateMachine);
+        _reclaimer = new SpaceReclaimer(_governor, _group, _core, _log, _apply, _snapshots, _machine);
+        GroupInbox inbox = path.Inbox;
+        Limit = new GrowthLimit(_governor, _group, _core, _machine);
+        Quorum = new QuorumSpace(_group, _core, path.Services.Peers, inbox);
+        _machine?.AttachDisk(
+            new DiskAccount(_governor, () => inbox.Post(now => RecordDemand(DiskPressure.Low, now)), ReclaimAsync)
+        );
+
+        Task ReclaimAsync(long bytes)
+        {
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            inbox.Post(now => _waiters.Add((bytes, now, done)), () => done.TrySetResult());
+            return done.Task;
+        }
     }
+
+    internal ref readonly DiskBudget Budget => ref _budget;
+
+    internal AdmittedEffects Admitted { get; } = new();
+
+    internal GrowthLimit Limit { get; }
+
+    internal QuorumSpace Quorum { get; }
 
     /// <summary>Whether new writes must wait, because space is short and is being reclaimed.</summary>
     internal bool HoldsWrites { get; private set; }
 
+    /// <summary>How long the current shortage may delay writes.</summary>
+    internal TimeSpan WaitMax => _reclaimer.AwaitsSnapshot ? SnapshotWait : ShortWait;
+
     // The space of effects can be reclaimed only after they have been applied.
     private bool IsApplyingEffects =>
-        _admitted.Bytes > 0
+        Admitted.Bytes > 0
         || (_apply.ReplicatesEffects && _apply.Applied < LogIndex.Min(_core.CommitIndex, _core.DurableIndex));
 
     /// <summary>Returns the time of the next check, unless another event triggers a turn first.</summary>
     internal Instant NextDeadline(Instant now) =>
-        _governor.Pressure == DiskPressure.None && !_reclaimer.IsTakingSnapshot && !_deferral.IsAtCapacity
-            ? Instant.Never
+        now < _checkAt ? _checkAt
+        : _governor.Pressure == DiskPressure.None && !_reclaimer.IsTakingSnapshot && !Limit.IsNear ? Instant.Never
         : _reported != DiskPressure.None && _reclaimer.ExpectsSpace(now) ? now + SpaceReclaimer.Interval
         : now + IdleInterval;
+
+    /// <summary>Schedules a turn for a write that waits for space.</summary>
+    internal void CheckSoon(Instant now) => _checkAt = now + SpaceReclaimer.Interval;
 
     /// <summary>Measures the disk, and reclaims space if the node needs any. Call in every turn.</summary>
     internal void Update(Instant now)
@@ -87,15 +102,19 @@ internal sealed class GroupSpace
         FollowApplied();
         Measure(now);
         bool isMachineFull = _apply.IsMachineFull;
-        bool isShort = isMachineFull || _budget.IsShort || _log.LacksSpace || _governor.Log.IsShortOfRoom;
+        bool isOut = isMachineFull || _log.LacksSpace || _governor.Log.IsShortOfRoom;
+        bool isShort = isOut || _budget.IsShort;
         _shortSince = isShort ? Instant.Earlier(_shortSince, now) : Instant.Never;
-        _unfitSince = now < _demand.Until ? _unfitSince : Instant.Never;
         Reclaim(now);
+        ServeWaiters(now);
         bool mayWait = isShort && now < _shortSince + WaitMax && (IsApplyingEffects || _reclaimer.ExpectsSpace(now));
         HoldsWrites = mayWait && !_log.IsDiskFull;
 
-        // The leader doesn't know a follower's free space, and would fill the space that the snapshot needs.
-        _log.Pause(_core.Role == Role.Follower && (mayWait || (isShort && _reclaimer.IsTakingSnapshot)), now);
+        // The leader waits only for a quorum's space, and would fill the space that this node's snapshot needs.
+        _log.Pause(
+            _core.Role == Role.Follower && (mayWait || _reclaimer.IsTakingSnapshot) && (isOut || _budget.IsExhausted),
+            now
+        );
 
         // Under effects replication even deletions fill the log, so the space for a snapshot is never given up.
         if (_log.CheckSpace(!HoldsWrites && (isMachineFull || (_apply.ReplicatesEffects && _budget.IsShort))))
@@ -103,105 +122,124 @@ internal sealed class GroupSpace
             _deferral.CheckNow(now);
         }
 
-        if (_deferral.IsAtCapacity && (now >= _atCapacityUntil || FindGrowthMax(_budget.Margin) >= _budget.Margin))
-        {
-            _deferral.SetAtCapacity(false, now);
-        }
+        PublishLimit(now);
     }
 
-    /// <summary>Starts reclaiming, because a request lacks space.</summary>
+    /// <summary>Returns the space that is left after the admitted writes.</summary>
+    internal SpaceReport Report(Instant now) =>
+        new(
+            _budget.AvailableBytes - Admitted.Bytes,
+            _budget.LendableBytes,
+            Limit.StateBytesMax,
+            IsFull: false,
+            _reclaimer.ExpectsSpace(now)
+        );
+
+    /// <summary>Responds to a leader that has a write to admit, and starts reclaiming if that doesn't fit.</summary>
+    internal SpaceReport ReportToLeader(in SpaceNeed need, Instant now)
+    {
+        Update(now);
+        SpaceReport report = Report(now) with { IsFull = _log.IsDiskFull };
+        return _core.LogKind == LogKind.HeadersOnly ? SpaceReport.Unlimited
+            : report.Fits(need) ? report
+            : report with
+            {
+                ExpectsSpace = Demand(need, now).ExpectsSpace || (IsApplyingEffects && !report.IsFull),
+                Usage = ExplainUsage(),
+            };
+    }
+
+    /// <summary>Starts reclaiming, because a write doesn't fit.</summary>
+    internal SpaceReport Demand(in SpaceNeed need, Instant now)
+    {
+        bool isTooLarge = need.StateBytes > Limit.StateBytesMax;
+        if (isTooLarge && _budget.StateBytes == 0)
+        {
+            _reclaimer.RequestSize();
+        }
+
+        Demand(isTooLarge ? DiskPressure.Low : DiskPressure.Urgent, now);
+        Limit.Invalidate();
+        SpaceReport report = Report(now);
+        if (isTooLarge && !report.ExpectsSpace && Admitted.Bytes == 0)
+        {
+            Limit.OnRefused(_budget, now);
+            PublishLimit(now);
+        }
+
+        return report;
+    }
+
+    /// <summary>Starts reclaiming, because a write lacks an unknown amount of space.</summary>
     internal void Demand(DiskPressure pressure, Instant now)
     {
         RecordDemand(pressure, now);
         Reclaim(now);
+        if (_shortSince != Instant.Never)
+        {
+            _reclaimer.ConsiderBackups(_shortSince, now);
+        }
     }
 
-    /// <summary>Reserves space for the effects of an execution, if the log can still be compacted after them.</summary>
-    /// <param name="job">The execution.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="rejection">The rejection, or null if the effects are admitted or must wait.</param>
-    /// <returns>Whether the effects may be appended.</returns>
-    internal bool TryAdmit(ExecutionJob job, Instant now, out RejectedException? rejection)
-    {
-        rejection = null;
-        if (_admitted.Last == job.Id)
-        {
-            return true;
-        }
+    /// <summary>Stops reclaiming for a write that has been admitted after all.</summary>
+    internal void EndDemand(Instant now) => _demand.Until = now;
 
-        // The effects go to the log and to the state, and the next snapshot grows with the state.
-        Execution execution = job.Execution;
-        long growth = execution.GrowthBytes;
-        long needed = job.EffectsBytesMax + Math.Max(job.EffectsBytesMax, execution.HeldBytes) + growth;
-        long available = _budget.AvailableFor(execution.OverwrittenBytes, execution.ReplacesState) - _admitted.Bytes;
-        long growthMax = growth == 0 ? 0 : FindGrowthMax(growth);
-        if (
-            (needed <= available && growth <= growthMax)
-            || (
-                needed <= Math.Max(available, _budget.DeletionBytes)
-                && _machine!.HasRoomFor(job.Command, isDiskFull: true)
-            )
-        )
-        {
-            _admitted.Add(job.Id, needed, growth);
-            if (_unfitSince != Instant.Never)
-            {
-                (_unfitSince, _demand.Until) = (Instant.Never, now);
-            }
-
-            return true;
-        }
-
-        _unfitSince = Instant.Earlier(_unfitSince, now);
-        Demand(growth <= growthMax ? DiskPressure.Urgent : DiskPressure.Low, now);
-
-        // Admitted effects may already be on the disk, and are then counted twice until they are applied.
-        if (_admitted.Bytes == 0 && (now >= _unfitSince + WaitMax || !_reclaimer.ExpectsSpace(now)))
-        {
-            // One oversized write doesn't make the disk full.
-            if (growthMax < Math.Min(growth, _budget.Margin / 2))
-            {
-                _atCapacityUntil = now + CapacityTime;
-                _deferral.SetAtCapacity(true, now);
-            }
-
-            rejection = new RejectedException(
-                RejectReason.DiskFull,
-                growth <= growthMax
-                    ? $"The command had no effect, because its changes need {needed} bytes of disk space on the "
-                        + $"leader, and only {Math.Max(0, available)} bytes are available. Free disk space, or make "
-                        + "the changes in smaller portions. Deleting data also needs space."
-                    : $"The command had no effect, because it adds {growth} bytes of data, and the leader's disk is "
-                        + $"full after {growthMax} more bytes. The disk must hold the data and two snapshots of it. "
-                        + "Delete data, or add disk space."
-            );
-        }
-
-        return false;
-    }
+    /// <inheritdoc cref="DiskSpace.ExplainUsage"/>
+    internal string ExplainUsage() => _governor.Usage?.Explain() ?? "";
 
     /// <summary>Releases the space of admitted effects. Call when they have been applied or never will be.</summary>
-    internal void ForgetAdmitted() => _admitted.Clear();
+    internal void ForgetAdmitted() => Admitted.Clear();
 
     /// <summary>Called when the group stops on this node.</summary>
     internal void Close()
     {
-        Report(DiskPressure.None);
+        ReportPressure(DiskPressure.None);
         _reclaimer.EndLease();
+        _governor.Ledger.Record(_group, null);
+        _waiters.ForEach(static waiter => waiter.Done.TrySetResult());
+    }
+
+    private void PublishLimit(Instant now) =>
+        _deferral.SetAtCapacity(
+            Limit.IsReached,
+            othersMayHaveSpace: Limit.IsReached && !Quorum.AreAllBelow(_budget.SnapshotBytes + (2 * _budget.Margin)),
+            now
+        );
+
+    private void ServeWaiters(Instant now)
+    {
+        for (int i = _waiters.Count - 1; i >= 0; i--)
+        {
+            (long bytes, Instant since, TaskCompletionSource done) = _waiters[i];
+            if (!_budget.CanLend(bytes))
+            {
+                RecordDemand(DiskPressure.Urgent, now);
+                Reclaim(now);
+                if (_reclaimer.ExpectsSpace(now) && now < since + WaitMax)
+                {
+                    continue;
+                }
+            }
+
+            _waiters.RemoveAt(i);
+            done.TrySetResult();
+        }
     }
 
     // Fast or large writes must not outrun measurements that are only periodic.
     private void FollowApplied()
     {
         long bytes = Math.Max(
-            _admitted.Settle(_apply.LastExecution),
+            Admitted.Settle(_apply.LastExecution),
             Math.Abs(_apply.BytesSinceSnapshot - _measuredAfter.Bytes)
         );
         if (bytes > _governor.Log.SegmentBytes / 8 || _apply.IsStaging != _measuredAfter.IsStaging)
         {
             _measuredAfter = (_apply.BytesSinceSnapshot, _apply.IsStaging);
+            _sizeStateAt = Instant.DistantPast;
             _governor.Invalidate();
             _reclaimer.SkipInterval();
+            Limit.Invalidate();
 
             // The effects have added something to reclaim, which is worth another wait.
             _shortSince = _apply.ReplicatesEffects ? Instant.Never : _shortSince;
@@ -210,36 +248,26 @@ internal sealed class GroupSpace
 
     private void RecordDemand(DiskPressure pressure, Instant now)
     {
-        if (now >= _demand.Until || pressure >= _demand.Pressure)
+        if ((now >= _demand.Until || pressure >= _demand.Pressure) && !Planted.NoReclaimAfterRefusal)
         {
             _demand = (pressure, now + DemandTime);
         }
     }
 
-    private long FindGrowthMax(long wanted)
-    {
-        long growthMax = _budget.GrowthMax(0) - _admitted.GrowthBytes;
-        if (growthMax < wanted)
-        {
-            _logBytes = _governor.Log.TryMeasure(_group, LogIndex.Zero, _core.Log.Last.Index) ?? _logBytes;
-            growthMax = _budget.GrowthMax(_logBytes + (_executing?.JournalBytes ?? 0)) - _admitted.GrowthBytes;
-        }
-
-        return Math.Max(0, growthMax);
-    }
-
     private void Measure(Instant now)
     {
-        long stateBytes = _budget.StateBytes;
+        (long stateBytes, long pendingBytes) = (_budget.StateBytes, _budget.PendingBytes);
         if (_apply.ReplicatesEffects || now >= _sizeStateAt)
         {
-            (stateBytes, _sizeStateAt) = (_machine?.StateBytes ?? 0, now + SpaceReclaimer.Interval);
+            (stateBytes, pendingBytes) = (_machine?.StateBytes ?? 0, _machine?.PendingBytes ?? 0);
+            _sizeStateAt = now + SpaceReclaimer.Interval;
         }
 
         long? written = _snapshots.WrittenBytes;
         if (written is null && _budget.WrittenBytes is not null)
         {
             _governor.Invalidate();
+            Limit.Invalidate();
         }
 
         _budget = new DiskBudget
@@ -248,27 +276,32 @@ internal sealed class GroupSpace
             StateDisk = _executing is { } state ? new(state.FreeBytes, state.DiskBytes) : DiskCapacity.Unknown,
             SegmentBytes = _governor.Log.SegmentBytes,
             StateBytes = stateBytes,
+            IsInMemory = _machine is null,
+            ReplicatesEffects = _apply.ReplicatesEffects,
             SnapshotCopies = _machine?.SnapshotCopies ?? 1,
             NewestBytes = _snapshots.NewestBytes,
             WrittenBytes = written,
             BytesSinceSnapshot = _apply.BytesSinceSnapshot,
-            PendingBytes = _executing?.PendingBytes ?? 0,
+            PendingBytes = pendingBytes,
             IncomingBytes = _core.Role == Role.Follower ? _log.CountUnstoredBytes() : 0,
+            BorrowedBytes = _governor.Ledger.TemporaryBytes + _governor.Ledger.BackupBytes,
         };
+        bool isInFlux = written is not null || _apply.IsStaging || _apply.IsRestoring || _core.IsReceivingSnapshot;
+        Limit.Update(_budget, _snapshots.OlderBytes, isInFlux, now);
     }
 
     private void Reclaim(Instant now)
     {
-        Report(
+        ReportPressure(
             _shortSince != Instant.Never ? DiskPressure.Urgent
             : now < _demand.Until ? _demand.Pressure
-            : _budget.IsLow ? DiskPressure.Low
+            : _budget.IsLow || Limit.IsNear ? DiskPressure.Low
             : DiskPressure.None
         );
-        _reclaimer.Run(_budget, _admitted.Bytes, now);
+        _reclaimer.Run(_budget, Admitted.Bytes, now);
     }
 
-    private void Report(DiskPressure pressure)
+    private void ReportPressure(DiskPressure pressure)
     {
         if (pressure != _reported)
         {

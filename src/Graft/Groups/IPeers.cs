@@ -77,6 +77,10 @@ internal interface IPeers
         Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> onResponses
     ) => onResponses([]);
 
+    /// <summary>Asks a member for its disk space. The callback receives null if the member is unreachable.</summary>
+    void QuerySpace(GroupId group, NodeId node, SpaceNeed need, Action<SpaceReport?> onReport) =>
+        onReport(SpaceReport.Unlimited);
+
     /// <summary>Cancels fetching a snapshot.</summary>
     void AbandonSnapshot(GroupId group, EntryId last);
 }

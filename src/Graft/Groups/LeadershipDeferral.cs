@@ -37,6 +37,7 @@ internal sealed class LeadershipDeferral(
     private bool _isAhead;
     private bool _isReported;
     private volatile bool _isAtCapacity;
+    private bool _othersMayHaveSpace;
 
     /// <summary>The time of the last attempt by <see cref="HandOver"/> to transfer leadership.</summary>
     private Instant _deferredAt = Instant.DistantPast;
@@ -56,20 +57,20 @@ internal sealed class LeadershipDeferral(
     /// <summary>Whether this leader is busy with a long write, which a leadership transfer would abort.</summary>
     internal bool HasLongWrite { get; set; }
 
-    /// <summary>Whether the state can't grow on this node's disk, and a write was rejected. Thread-safe.</summary>
+    /// <summary>Whether the state can't grow on this node's disk. Thread-safe.</summary>
     internal bool IsAtCapacity => _isAtCapacity;
 
-    private bool IsLowOnSpace => log.IsLowOnSpace || _isAtCapacity;
+    private bool IsLowOnSpace => log.IsLowOnSpace || (_isAtCapacity && _othersMayHaveSpace);
 
     /// <summary>Sets <see cref="IsAtCapacity"/>, and schedules a check if that makes this node unfit.</summary>
-    internal void SetAtCapacity(bool isAtCapacity, Instant now)
+    internal void SetAtCapacity(bool isAtCapacity, bool othersMayHaveSpace, Instant now)
     {
-        if (isAtCapacity && !IsLowOnSpace)
+        if (isAtCapacity && othersMayHaveSpace && !IsLowOnSpace)
         {
             CheckNow(now);
         }
 
-        _isAtCapacity = isAtCapacity;
+        (_isAtCapacity, _othersMayHaveSpace) = (isAtCapacity, othersMayHaveSpace);
     }
 
     /// <summary>Whether a leader that can't execute commands would transfer leadership in this turn.</summary>

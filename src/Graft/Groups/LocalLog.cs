@@ -339,8 +339,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
                 ? 0
                 : Math.Min(_settings.TrailingEntries, last.Value);
 
-        // A follower that lags by more bytes than the snapshot's size catches up faster from the snapshot.
-        long bytes = Math.Max(_settings.SnapshotLogBytes, snapshot.Bytes);
+        long bytes = _settings.TrailingBytesMax(snapshot.Bytes, _apply.ReplicatesEffects);
         LogIndex sizeLimit = _lengths.Back(
             last,
             pressure == DiskPressure.None ? bytes : Math.Min(bytes, _services.Log.SegmentBytes / 2)
@@ -357,7 +356,12 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     {
         LogIndex before = _core.Log.Base.Index;
         LogIndex wanted = Planted.CompactsBeyondState ? _compactable : LogIndex.Min(_compactable, _apply.Durable);
-        if (wanted > before && _services.NeedsAbove is { } needsAbove && !_services.Log.IsTooLong(Group))
+        if (
+            wanted > before
+            && _services.NeedsAbove is { } needsAbove
+            && _services.Disk.MayRetainLog
+            && !_services.Log.IsTooLong(Group)
+        )
         {
             wanted = LogIndex.Min(wanted, needsAbove(Group));
         }

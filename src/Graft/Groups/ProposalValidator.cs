@@ -10,10 +10,13 @@ internal sealed class ProposalValidator(
     Applier applier,
     PoisonEntry poison,
     GroupMembers members,
-    GroupSpace space
+    GroupSpace space,
+    SpaceAdmission admission
 )
 {
     internal GroupSpace Space => space;
+
+    internal SpaceAdmission Admission => admission;
 
     /// <summary>Returns the rejection, or null if the write may be appended.</summary>
     internal RejectedException? Validate(PendingWrite write, Instant now) =>
@@ -36,7 +39,6 @@ internal sealed class ProposalValidator(
     /// <summary>Returns the rejection if the log accepts no entries at all; otherwise null.</summary>
     internal RejectedException? ValidateLogSpace() => log.LacksSpace ? CreateDiskFullError() : null;
 
-    // A command such as VACUUM can lack space on a disk that isn't short of space otherwise.
     private RejectedException RejectForSpace(Instant now)
     {
         space.Demand(DiskPressure.Urgent, now);
@@ -48,6 +50,7 @@ internal sealed class ProposalValidator(
             RejectReason.DiskFull,
             $"The disk of {core.Id}, the leader of {group}, is full. Reads still work, as do commands that "
                 + "free space, such as deletions. Free disk space to resume all writes."
+                + space.ExplainUsage()
         );
 
     // On a full disk, still allow commands that free space, and the session entries that they need. The log's space

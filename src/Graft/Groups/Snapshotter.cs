@@ -42,6 +42,7 @@ internal sealed class Snapshotter
     private Task _written = Task.CompletedTask;
     private volatile SnapshotWriter? _writer;
     private volatile bool _isPruning;
+    private long _olderBytes;
     private (EntryId Newest, Instant RepeatAt) _pruned;
     private Instant _retakeAt;
     private bool _hasBegunAfterSwitch;
@@ -81,6 +82,9 @@ internal sealed class Snapshotter
     internal EntryId Newest { get; private set; }
 
     internal long NewestBytes { get; private set; }
+
+    /// <summary>The size of the previous snapshot, if this process has kept it.</summary>
+    internal long OlderBytes => Volatile.Read(ref _olderBytes);
 
     /// <summary>Whether a snapshot is being captured or written.</summary>
     internal bool IsInProgress { get; private set; }
@@ -141,7 +145,7 @@ internal sealed class Snapshotter
         long bytes = _apply.BytesSinceSnapshot;
         long crowded = Math.Min(_services.Log.SegmentBytes, Math.Max(CrowdedLogBytes, NewestBytes / CrowdedRatio));
         if (
-            bytes >= Math.Max(_settings.SnapshotLogBytes, NewestBytes * _settings.SnapshotRatio)
+            bytes >= _settings.LogBytesMax(NewestBytes, _apply.ReplicatesEffects)
             || (bytes >= crowded && _services.Log.IsTooLong(_settings.Group))
         )
         {
@@ -305,11 +309,13 @@ internal sealed class Snapshotter
         _written = written.Task;
         var writing = new CancellationTokenSource();
         Volatile.Write(ref _writing, writing);
-        _services.SnapshotLane.Post(() => _ = WriteAsync(snapshot, captured, writing, written));
+        (EntryId Last, long Bytes) previous = (Newest, NewestBytes);
+        _services.SnapshotLane.Post(() => _ = WriteAsync(snapshot, previous, captured, writing, written));
     }
 
     private async Task WriteAsync(
         Snapshot snapshot,
+        (EntryId Last, long Bytes) previous,
         CapturedState captured,
         CancellationTokenSource writing,
         TaskCompletionSource ended
@@ -319,6 +325,12 @@ internal sealed class Snapshotter
         {
             using (captured.Image)
             {
+                // There are never three large snapshots on the disk.
+                if (previous.Bytes > _services.Log.SegmentBytes)
+                {
+                    Prune(kept: 1, onlyBefore: previous.Last);
+                }
+
                 using SnapshotWriter writer = _services.Snapshots.Create(_settings.Group, snapshot);
                 _writer = writer;
                 writer.Write(captured.Head.Span);
@@ -341,6 +353,7 @@ internal sealed class Snapshotter
                 });
             }
 
+            Volatile.Write(ref _olderBytes, previous.Bytes);
             Prune(_services.Disk.Pressure == DiskPressure.None ? _settings.SnapshotsKept : 1);
         }
         catch (StorageFailedException failure)
@@ -409,6 +422,7 @@ internal sealed class Snapshotter
 
             List<SnapshotWarning> warnings = [];
             _services.Snapshots.Prune(_settings.Group, kept, warnings);
+            Volatile.Write(ref _olderBytes, kept > 1 ? OlderBytes : 0);
             foreach (SnapshotWarning warning in warnings)
             {
                 ReportNotice(warning.ToString());

@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>
 /// Frees the disk space that a group holds, cheapest first: older snapshots, the trailing log, the state machine's
-/// journal, the log after the newest snapshot, and the versions that readers retain.
+/// journal, the log after the newest snapshot, the versions that readers retain, and backups.
 /// </summary>
 internal sealed class SpaceReclaimer(
     DiskGovernor governor,
@@ -25,6 +25,12 @@ internal sealed class SpaceReclaimer(
     // How long readers may keep space that writes need.
     private static readonly TimeSpan ReaderGrace = TimeSpan.FromSeconds(1);
 
+    // How long a backup may keep writes from being accepted.
+    private static readonly TimeSpan BackupGrace = TimeSpan.FromSeconds(10);
+
+    // The least time between two snapshots that only measure the state.
+    private static readonly TimeSpan SizingPause = TimeSpan.FromSeconds(10);
+
     // A snapshot or a fold that fails has filled the disk for a moment, so it is retried less often.
     private static readonly TimeSpan RetryMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryMax = TimeSpan.FromSeconds(32);
@@ -34,6 +40,8 @@ internal sealed class SpaceReclaimer(
     private Instant _snapshotAt = Instant.DistantPast;
     private Instant _settledAt = Instant.DistantPast;
     private Instant _cancelReadersAt = Instant.Never;
+    private Instant _revokedAt = Instant.DistantPast;
+    private (bool IsWanted, Instant At) _sizing = (false, Instant.DistantPast);
     private TimeSpan _retry = RetryMin;
     private DiskPressure _pressure;
     private long _reclaimableBytes;
@@ -41,6 +49,9 @@ internal sealed class SpaceReclaimer(
 
     /// <summary>Whether this group is taking a snapshot to free space.</summary>
     internal bool IsTakingSnapshot => _lease is not null;
+
+    /// <summary>Whether a snapshot is among the reasons to expect space.</summary>
+    internal bool AwaitsSnapshot { get; private set; }
 
     /// <summary>Returns whether more free space can be expected shortly.</summary>
     internal bool ExpectsSpace(Instant now) => now < _settledAt;
@@ -60,6 +71,7 @@ internal sealed class SpaceReclaimer(
             EndLease();
         }
 
+        AwaitsSnapshot &= ExpectsSpace(now);
         DiskPressure before = _pressure;
         _pressure = governor.Pressure;
         _cancelReadersAt =
@@ -82,6 +94,24 @@ internal sealed class SpaceReclaimer(
         if (hasCompacted || expectsFold || snapshots.IsBusy || governor.HasLeases)
         {
             _settledAt = now + SettleTime;
+            AwaitsSnapshot |= snapshots.IsInProgress || governor.HasLeases;
+        }
+    }
+
+    /// <summary>Asks for a snapshot, which is the only way to learn that a state of unknown size has shrunk.</summary>
+    internal void RequestSize() => (_sizing.IsWanted, _passAt) = (true, Instant.DistantPast);
+
+    /// <summary>Cancels a backup if nothing else has ended a shortage. Call when a write lacks space.</summary>
+    internal void ConsiderBackups(Instant shortSince, Instant now)
+    {
+        if (
+            governor.Ledger.BackupBytes > 0
+            && !governor.HasLeases
+            && now >= Instant.Later(shortSince, _revokedAt) + BackupGrace
+        )
+        {
+            _revokedAt = now;
+            governor.RevokeBackup();
         }
     }
 
@@ -120,7 +150,7 @@ internal sealed class SpaceReclaimer(
         if (now >= _foldAt || budget.FreeBytes >= budget.PendingBytes)
         {
             _foldAt = now + RetryMin;
-            machine.ReclaimSpace(cancelsReaders: now >= _cancelReadersAt);
+            machine.ReclaimSpace(cancelsReaders: now >= _cancelReadersAt && !Planted.PinsNeverRevoked);
         }
 
         return true;
@@ -134,12 +164,19 @@ internal sealed class SpaceReclaimer(
             return;
         }
 
+        // A snapshot that is being received needs the same space, and frees the log too.
+        freeBytes -= core.IsReceivingSnapshot ? budget.SnapshotBytes : 0;
+        bool measuresState = _sizing.IsWanted && now >= _sizing.At && budget.BytesSinceSnapshot > 0;
         if (governor.Log.TryMeasure(group, snapshots.Newest.Index, apply.Capturable) is not { } logBytes)
         {
             SkipInterval();
         }
-        else if (budget.IsSnapshotWorthwhile(logBytes, _pressure) && governor.TryLease(budget.SnapshotCost, freeBytes))
+        else if (
+            (measuresState || budget.IsSnapshotWorthwhile(logBytes, _pressure))
+            && governor.TryLease(budget.SnapshotCost, freeBytes)
+        )
         {
+            _sizing = (false, now + SizingPause);
             _lease = (budget.SnapshotCost, snapshots.Newest);
             snapshots.Begin();
             if (!snapshots.IsInProgress)

@@ -102,12 +102,15 @@ internal sealed class WriteDispatcher(
     private Decision DecideExecution(QueuedWrite next, Instant now)
     {
         PendingWrite write = next.Write;
-        if (validator.Space.HoldsWrites)
+        if (
+            validator.Space.HoldsWrites
+            || (!validator.Admission.TryAdmit(write, now, out RejectedException? full) && full is null)
+        )
         {
             return Decision.Wait;
         }
 
-        if ((ValidateSize(write) ?? validator.Validate(write, now)) is { } rejection)
+        if ((ValidateSize(write) ?? full ?? validator.Validate(write, now)) is { } rejection)
         {
             intake.Refuse(write, rejection);
             return Decision.Remove;

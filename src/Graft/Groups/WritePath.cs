@@ -26,14 +26,12 @@ internal sealed record WritePath(
     internal AppendedWrites Appended { get; } =
         new(Core, Apply, Intake, Meters, retainsAll: Applier.Executing is not null);
 
-    internal ProposalValidator Validator { get; } =
-        new(
-            Settings.Group,
-            Core,
-            Log,
-            Applier,
-            Poison,
-            Members,
-            new GroupSpace(Services.Disk, Settings.Group, Core, Log, Apply, Snapshots, Deferral, Applier.OnDisk, Inbox)
-        );
+    internal ProposalValidator Validator => field ??= CreateValidator();
+
+    private ProposalValidator CreateValidator()
+    {
+        var space = new GroupSpace(this);
+        var admission = new SpaceAdmission(Services, Core, space, Appended, Applier.OnDisk);
+        return new ProposalValidator(Settings.Group, Core, Log, Applier, Poison, Members, space, admission);
+    }
 }

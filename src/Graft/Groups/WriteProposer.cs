@@ -185,8 +185,21 @@ internal sealed class WriteProposer
                 continue;
             }
 
-            _taken += writes.Length;
-            Propose(writes, now);
+            writes = writes[.._validator.Admission.CountAdmitted(writes, now, out RejectedException? rejection)];
+            if (!writes.IsEmpty)
+            {
+                _taken += writes.Length;
+                Propose(writes, now);
+            }
+            else if (rejection is not null)
+            {
+                _intake.Refuse(_arrived[_taken++], rejection);
+            }
+            else
+            {
+                _expiresAt = Instant.Earlier(_expiresAt, now + SpaceReclaimer.Interval);
+                break;
+            }
         }
 
         _arrived.RemoveRange(0, _taken);

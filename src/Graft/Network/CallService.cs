@@ -112,6 +112,7 @@ internal sealed class CallService(
                 CallMethod.ListKnownGroups => await ListKnownGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
+                CallMethod.Space => await ReportSpaceAsync(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),
                 CallMethod.Profile when request.Caller.Node is not null => Done(Profile(group).Encode()) with
                 {
@@ -274,6 +275,14 @@ internal sealed class CallService(
             StatusExplanation.OfLeaderless(status)
         );
     }
+
+    private static async ValueTask<CallReply> ReportSpaceAsync(GroupActor group, CallRequest request) =>
+        request.Caller.Node is not null && SpaceNeed.TryRead(request.Body.Span) is { } need
+            ? Done((await group.ReportSpaceAsync(need)).Encode()) with
+            {
+                ChangedNothing = true,
+            }
+            : Malformed("a leader's query for disk space");
 
     private static CallReply CheckSwitch(GroupActor group, CallRequest request) =>
         request.Caller.Node is not null

@@ -230,6 +230,9 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         Action<IReadOnlyList<(NodeId Node, LogIndex Applied)>> told
     ) => _runtime.Scheduler.Start(() => _ = QueryAppliedAsync(group, nodes, told));
 
+    void IPeers.QuerySpace(GroupId group, NodeId node, SpaceNeed need, Action<SpaceReport?> onReport) =>
+        _runtime.Scheduler.Start(() => _ = SpaceQuery.RunAsync(_endpoint, group, node, need, onReport));
+
     void IPeers.ReconnectNow(NodeId node) => _endpoint.FindPeer(node)?.TryAtOnce();
 
     Instant IPeers.HeardAt(NodeId node) =>

@@ -27,7 +27,7 @@ internal sealed class MemberReports
     )
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
-        Vitals = async () => Supplement!(await (vitals ?? DescribeSelfAsync)());
+        Vitals = async () => Supplement!(WithDisk(await (vitals ?? DescribeSelfAsync)()));
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
@@ -131,13 +131,27 @@ internal sealed class MemberReports
             Trouble = _runtime.Names.In(trouble),
             Repair = _runtime.DescribeRepairs(),
             IsHalted = isHalted,
-            IsDiskFull = Array.Exists(_runtime.AllGroups(), static group => group.IsDiskFull),
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
             BackupAt = Volatile.Read(ref _backupTicks) is > 0 and long ticks
                 ? DateTimeOffset.UnixEpoch.AddTicks(ticks)
                 : null,
             CertificateExpires = _transport.CertificateExpires,
             AddressConflict = _network.AddressConflict,
+        };
+    }
+
+    private NodeVitals WithDisk(NodeVitals vitals)
+    {
+        GroupActor[] groups = _runtime.AllGroups();
+        bool isFull = vitals.IsDiskFull || Array.Exists(groups, static group => group.IsDiskFull);
+        DiskUsage? usage = groups.FirstOrDefault()?.DiskUsage;
+        return vitals with
+        {
+            IsDiskFull = isFull,
+            IsDiskLow = usage is { IsLow: true },
+            DiskFree = vitals.DiskFree ?? (isFull ? usage?.FreeBytes : null),
+            DiskGrowth = usage?.GrowthBytes,
+            DiskHolders = usage?.ListHolders() ?? "",
         };
     }
 

@@ -217,7 +217,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets how many bytes the log grows before the node takes a snapshot. Must be positive. The actual
-    /// threshold is the larger of this value and four times the size of the last snapshot.
+    /// threshold is the larger of this value and four times the size of the last snapshot, or less than twice
+    /// that size under effects replication.
     /// </summary>
     /// <remarks>
     /// With the default of 64 MiB, a restarted node has few entries to replay, and a node with a small state rarely

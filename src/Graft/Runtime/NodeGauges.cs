@@ -73,6 +73,7 @@ internal sealed class NodeGauges
             "Number of times that this node has rebuilt its copy of the data after finding damage."
         );
         ObserveExecution();
+        ObserveDisk();
         _meters.Meter.CreateObservableGauge(
             "graft.member.lag",
             MemberLags,
@@ -205,6 +206,31 @@ internal sealed class NodeGauges
             counter.Count(group.Meters.Tag, 0);
         }
     }
+
+    private void ObserveDisk()
+    {
+        Gauge("graft.disk.full", "{group}", "1 if this node has no disk space for new data, else 0.", static group =>
+            group.IsDiskFull ? 1 : 0
+        );
+        DiskGauge("graft.disk.free", "Free space on the data disk.", static usage => [new(usage.FreeBytes)]);
+        DiskGauge("graft.disk.headroom", "How much data can be added before the disk counts as full.", static usage =>
+            [new(usage.GrowthBytes)]
+        );
+        DiskGauge("graft.disk.usage", "Used space on the data disk, by kind of file.", static usage =>
+            usage.Holders.Select(static holder => new Measurement<long>(
+                holder.Bytes,
+                new KeyValuePair<string, object?>("graft.kind", holder.Name)
+            ))
+        );
+    }
+
+    private void DiskGauge(string name, string description, Func<DiskUsage, IEnumerable<Measurement<long>>> read) =>
+        _meters.Meter.CreateObservableGauge(
+            name,
+            () => _groups() is [{ DiskUsage: { } usage }, ..] ? read(usage) : [],
+            "By",
+            description
+        );
 
     private void Gauge(string name, string unit, string description, Func<GroupActor, long> value) =>
         _meters.Meter.CreateObservableGauge(

@@ -135,9 +135,29 @@ public interface IDiskStateMachine : IStateMachine
     /// <param name="cancelsReaders">Whether to cancel the oldest readers if they keep space from being freed.</param>
     internal void ReclaimSpace(bool cancelsReaders) { }
 
-    /// <summary>Registers the callback that requests disk space. Called before the state is opened.</summary>
-    /// <param name="report">Reports from any thread that work other than a command was refused.</param>
-    internal void ReportShortagesTo(Action report) { }
+    /// <summary>The size of the changes that are not in their final place. Read from any thread.</summary>
+    internal long JournalBytes => 0;
+
+    /// <summary>The space that those changes will still take in their final place. Read from any thread.</summary>
+    internal long PendingBytes => 0;
+
+    /// <inheritdoc cref="DiskSpace.ReusableBytes"/>
+    internal long ReusableBytes => 0;
+
+    /// <summary>Whether the reported growth of a write already allows for <see cref="ReusableBytes"/>.</summary>
+    internal bool KnowsGrowth => false;
+
+    /// <summary>Estimates how much a command enlarges the state. Must return immediately.</summary>
+    /// <param name="command">The command.</param>
+    internal long GrowthOf(ReadOnlyMemory<byte> command) => command.Length;
+
+    /// <summary>Returns the free space for a command that rewrites the state, and zero for other commands.</summary>
+    /// <param name="command">The command.</param>
+    internal long SpaceFor(ReadOnlyMemory<byte> command) => 0;
+
+    /// <summary>Connects the state machine to the node's disk governor. Called before the state is opened.</summary>
+    /// <param name="account">The connection.</param>
+    internal void AttachDisk(DiskAccount account) { }
 
     /// <summary>
     /// Returns whether a command must be applied in a separate transaction. The result must depend only on the command.

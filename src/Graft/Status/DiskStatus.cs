@@ -9,4 +9,8 @@ namespace Graft;
 /// <param name="LastFlush">
 /// The duration of the last fsync, including the preceding write. Null before the first fsync.
 /// </param>
-public sealed record DiskStatus(bool IsFull, string? Failure, TimeSpan OwesFor, TimeSpan? LastFlush);
+public sealed record DiskStatus(bool IsFull, string? Failure, TimeSpan OwesFor, TimeSpan? LastFlush)
+{
+    /// <summary>What uses the disk, if it is full.</summary>
+    internal DiskUsage? Usage { get; init; }
+}

@@ -167,6 +167,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.ListGroups, ".....a")]
     [InlineData(CallMethod.Tell, ".....a")]
     [InlineData(CallMethod.CheckSwitch, ".....a")]
+    [InlineData(CallMethod.Space, ".....a")]
     [InlineData(CallMethod.ProbeBackup, "nrwbta")]
     [InlineData(CallMethod.Backup, ".....a")]
     [InlineData(CallMethod.Profile, ".....a")]

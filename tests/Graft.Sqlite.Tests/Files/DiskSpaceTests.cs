@@ -1,3 +1,5 @@
+using Graft.Storage;
+
 namespace Graft.Sqlite.Tests;
 
 public sealed class DiskSpaceTests
@@ -8,9 +10,9 @@ public sealed class DiskSpaceTests
     {
         string existing = AppContext.BaseDirectory;
 
-        long size = DiskSpace.SizeOf(Path.Join(existing, "missing", "sqlite", "g1"));
+        long size = DiskCapacity.Of(Path.Join(existing, "missing", "sqlite", "g1")).TotalBytes;
 
         Assert.InRange(size, 1, long.MaxValue - 1);
-        Assert.Equal(DiskSpace.SizeOf(existing), size);
+        Assert.Equal(DiskCapacity.Of(existing).TotalBytes, size);
     }
 }

@@ -372,6 +372,42 @@ public sealed class EffectsClusterTests
             await cluster.WriteAsync("a", "DELETE FROM t");
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_large_load_survives_a_leader_change_and_leaves_nothing_behind_if_it_is_canceled(bool cancels) =>
+        Play(ReplicationMode.Effects, async cluster =>
+        {
+            cluster.Change = static (_, options) => options with { WalBytesMax = 1 << 20 };
+            cluster.World.Configure = static (_, options) =>
+                (options.SegmentBytes, options.LogCacheBytes, options.CommandBytesMax) = (3 << 20, 5 << 20, 600_000);
+            await cluster.World.StartThreeAsync();
+            await cluster.WriteAsync("a", $"{Create}; INSERT INTO t(a) VALUES (zeroblob(2500000))");
+            await cluster.AssertIdenticalAsync("1");
+            using var backup = new MemoryStream();
+            await cluster["a"].Machine.BackupAsync(backup, vacuum: false, None);
+            await cluster.WriteAsync("a", "DELETE FROM t");
+            await cluster.WriteAsync("a", "VACUUM");
+            Task? transfer = null;
+            var progress = new OnProgress(() =>
+                transfer ??= cancels
+                    ? throw new OperationCanceledException()
+                    : cluster["a"].Group.TransferLeadershipAsync(cancellation: None)
+            );
+            backup.Position = 0;
+
+            Task load = cluster["b"].LoadAsync(backup, TimeSpan.FromHours(1), progress, None).AsTask();
+            await (cancels ? Assert.ThrowsAsync<OperationCanceledException>(() => load) : load);
+            await cluster.World.World.DelayAsync(TimeSpan.FromSeconds(301));
+
+            await cluster.AssertIdenticalAsync(cancels ? "0" : "1");
+            Assert.Equal(cancels, cluster["a"].Group.IsLeader);
+            Assert.Equal(cancels, cluster["a"].Machine.DatabaseBytes < 100_000);
+            Assert.DoesNotContain(cluster.DiskOf("a").ListFiles(""), static name =>
+                name.StartsWith("image-", StringComparison.Ordinal)
+            );
+        });
+
     private static async Task SurviveAsync(Cluster cluster, int rows)
     {
         MemoryCluster world = cluster.World;
@@ -400,6 +436,11 @@ public sealed class EffectsClusterTests
 
     private static void Play(ReplicationMode mode, Func<Cluster, Task> story) =>
         MemoryCluster.Play(world => story(new Cluster(world, mode)));
+
+    private sealed class OnProgress(Action action) : IProgress<long>
+    {
+        public void Report(long value) => action();
+    }
 
     private sealed class Cluster
     {

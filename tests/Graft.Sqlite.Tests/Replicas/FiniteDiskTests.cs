@@ -117,7 +117,7 @@ public sealed class FiniteDiskTests
         FiniteDiskCluster.Play(ReplicationMode.Effects, [400], async cluster =>
         {
             await Assert.ThrowsAsync<RejectedException>(() => cluster.FillAsync(400));
-            await cluster.WaitAsync(5);
+            await cluster.WaitAsync(60);
             Assert.True((await cluster.Database.Group.StatusAsync()).Disk.IsFull);
 
             if (deletes)
@@ -129,7 +129,7 @@ public sealed class FiniteDiskTests
                 cluster.LeaveFree("a", 400);
             }
 
-            await cluster.WaitAsync(deletes ? 30 : 1);
+            await cluster.WaitAsync(1);
             Assert.False((await cluster.Database.Group.StatusAsync()).Disk.IsFull);
         });
 

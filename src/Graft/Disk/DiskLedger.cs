@@ -1,0 +1,102 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>Records the disk space that a node's groups, temporary files and backups hold. Thread-safe.</summary>
+internal sealed class DiskLedger
+{
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<GroupId, GroupUsage> _groups = [];
+    private readonly List<BackupLease> _backups = [];
+    private (GroupId Group, long Cost) _largest;
+    private long _temporaryBytes;
+    private long _backupBytes;
+
+    /// <summary>The size of the files of sorts, transactions, results, executions and uploads.</summary>
+    internal long TemporaryBytes => Volatile.Read(ref _temporaryBytes);
+
+    /// <summary>The space that is leased to backups.</summary>
+    internal long BackupBytes => Volatile.Read(ref _backupBytes);
+
+    /// <summary>Records that temporary files have grown, or have shrunk if the amount is negative.</summary>
+    internal void AddTemporary(long bytes) => Interlocked.Add(ref _temporaryBytes, bytes);
+
+    /// <summary>Records a group's usage, or forgets the group if the usage is null.</summary>
+    internal void Record(GroupId group, GroupUsage? usage)
+    {
+        lock (_gate)
+        {
+            if (usage is { } known)
+            {
+                _groups[group] = known;
+            }
+            else
+            {
+                _groups.Remove(group);
+            }
+
+            long cost = usage?.SnapshotCost ?? 0;
+            if (cost >= _largest.Cost)
+            {
+                _largest = (group, cost);
+            }
+            else if (group == _largest.Group)
+            {
+                _largest = _groups
+                    .Select(static each => (each.Key, each.Value.SnapshotCost))
+                    .DefaultIfEmpty()
+                    .MaxBy(static each => each.SnapshotCost);
+            }
+        }
+    }
+
+    /// <summary>Returns the cost of the most expensive snapshot, or zero if it is the given group's.</summary>
+    internal long LargestSnapshotCost(GroupId? except)
+    {
+        lock (_gate)
+        {
+            return _largest.Group == except ? 0 : _largest.Cost;
+        }
+    }
+
+    internal GroupUsage[] ListGroups()
+    {
+        lock (_gate)
+        {
+            return [.. _groups.Values];
+        }
+    }
+
+    /// <summary>Records a backup until the lease is disposed.</summary>
+    internal BackupLease Lease(long bytes, CancellationToken cancellation)
+    {
+        var lease = new BackupLease(this, bytes, cancellation);
+        lock (_gate)
+        {
+            _backups.Add(lease);
+            _backupBytes += bytes;
+        }
+
+        return lease;
+    }
+
+    internal void Release(BackupLease lease)
+    {
+        lock (_gate)
+        {
+            _backupBytes -= _backups.Remove(lease) ? lease.Bytes : 0;
+        }
+    }
+
+    /// <summary>Cancels the oldest backup that is still running. Runs that backup's cancellation callbacks.</summary>
+    internal void RevokeOldestBackup()
+    {
+        BackupLease? oldest;
+        lock (_gate)
+        {
+            oldest = _backups.Find(static lease => !lease.IsRevoked);
+        }
+
+        oldest?.Revoke();
+    }
+}

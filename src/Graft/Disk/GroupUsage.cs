@@ -1,0 +1,15 @@
+namespace Graft;
+
+/// <summary>The disk space of one group, apart from the shared log.</summary>
+/// <param name="StateBytes">The state's files.</param>
+/// <param name="JournalBytes">The journal, including the old versions that readers retain.</param>
+/// <param name="SnapshotBytes">The snapshots.</param>
+/// <param name="SnapshotCost">The free space that the next snapshot needs.</param>
+/// <param name="GrowthBytes">How much data can still be added.</param>
+internal readonly record struct GroupUsage(
+    long StateBytes,
+    long JournalBytes,
+    long SnapshotBytes,
+    long SnapshotCost,
+    long GrowthBytes
+);

@@ -1,0 +1,198 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>
+/// Admits a write only if the state after it can be compacted on the leader and on a quorum. Other writes wait while
+/// space is being reclaimed, and are then rejected (docs/internals/disk-space.md).
+/// </summary>
+internal sealed class SpaceAdmission(
+    GroupServices services,
+    RaftCore core,
+    GroupSpace space,
+    AppendedWrites appended,
+    IDiskStateMachine? machine
+)
+{
+    // Without knowledge of a state machine's commands, any short one may be a deletion.
+    private const int OpaqueDeletionBytesMax = 256;
+
+    // A longer pause between two attempts starts a new wait.
+    private static readonly TimeSpan WaitGap = TimeSpan.FromSeconds(2);
+
+    private (Instant Since, Instant Last) _unfit = (Instant.Never, Instant.DistantPast);
+
+    // The growth of the commands that are admitted, but not appended yet.
+    private long _batchBytes;
+
+    /// <summary>Admits commands up to the first that must wait or is rejected, and returns their number.</summary>
+    internal int CountAdmitted(ReadOnlySpan<PendingWrite> writes, Instant now, out RejectedException? rejection)
+    {
+        (int count, rejection, _batchBytes) = (0, null, 0);
+        while (count < writes.Length && TryAdmit(writes[count], now, out rejection))
+        {
+            count++;
+        }
+
+        return count;
+    }
+
+    /// <summary>Checks a command before it is executed or, if the group replicates commands, appended.</summary>
+    /// <param name="write">The write.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="rejection">The rejection, or null if the write is admitted or must wait.</param>
+    internal bool TryAdmit(PendingWrite write, Instant now, out RejectedException? rejection)
+    {
+        rejection = null;
+        if (write.Form != WriteForm.Command || write.IsEnded)
+        {
+            return true;
+        }
+
+        ref readonly DiskBudget budget = ref space.Budget;
+        if (machine?.SpaceFor(write.Command) is > 0 and long bytes && bytes > budget.FreeBytes)
+        {
+            var whole = new SpaceNeed(bytes, 0, 0);
+            SpaceReport own = space.Demand(whole, now) with { AvailableBytes = budget.FreeBytes };
+            rejection = WaitOrReject(core.Id, own, whole, now);
+            return false;
+        }
+
+        if (budget.ReplicatesEffects || !services.Disk.CanMeasure)
+        {
+            return true;
+        }
+
+        bool isOpaque = budget.StateBytes == 0;
+        long growth =
+            isOpaque && write.Command.Length <= OpaqueDeletionBytesMax
+                ? 0
+                : machine?.GrowthOf(write.Command) ?? write.Command.Length;
+        long ahead = isOpaque ? 0 : appended.Bytes + _batchBytes;
+        var need = new SpaceNeed(0, growth == 0 ? 0 : budget.SnapshotBytes + ahead + growth, 0);
+        if (!TryAdmit(need, space.Report(now), write.Command, isBehindOthers: ahead > 0, now, out rejection))
+        {
+            return false;
+        }
+
+        _batchBytes += growth;
+        space.Quorum.Spend(2L * write.Command.Length);
+        return true;
+    }
+
+    /// <summary>Reserves space for the effects of an execution.</summary>
+    /// <param name="job">The execution.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="rejection">The rejection, or null if the effects are admitted or must wait.</param>
+    internal bool TryAdmit(ExecutionJob job, Instant now, out RejectedException? rejection)
+    {
+        rejection = null;
+        AdmittedEffects admitted = space.Admitted;
+        if (admitted.Last == job.Id)
+        {
+            return true;
+        }
+
+        // The effects go to the log and to the state, and the next snapshot grows with the state.
+        ref readonly DiskBudget budget = ref space.Budget;
+        Execution execution = job.Execution;
+        long growth = execution.GrowthBytes;
+        var need = new SpaceNeed(
+            job.EffectsBytesMax + Math.Max(job.EffectsBytesMax, execution.HeldBytes) + growth,
+            growth == 0 ? 0 : budget.SnapshotBytes + admitted.GrowthBytes + growth,
+            Math.Max(0, execution.OverwrittenBytes - budget.SegmentBytes)
+        );
+        SpaceReport own = space.Report(now);
+        if (execution.ReplacesState)
+        {
+            // The old state is freed, and so is the executor's copy of the new one.
+            bool grows = job.EffectsBytesMax > budget.SnapshotBytes + budget.Margin;
+            need = new SpaceNeed(need.Bytes, grows ? job.EffectsBytesMax : 0, DiskBudget.Unlimited);
+            own = own with { StateBytesMax = space.Limit.Estimate(budget, budget.BorrowedBytes + job.EffectsBytesMax) };
+        }
+
+        need = Planted.ReservationIgnoresWrite ? default : need;
+
+        // Admitted effects may already be on the disk, and are then counted twice until they are applied.
+        if (!TryAdmit(need, own, job.Command, isBehindOthers: admitted.Bytes > 0, now, out rejection))
+        {
+            return false;
+        }
+
+        admitted.Add(job.Id, need.Bytes, growth);
+        space.Quorum.Spend(need.Bytes);
+        return true;
+    }
+
+    private bool TryAdmit(
+        in SpaceNeed need,
+        in SpaceReport own,
+        ReadOnlyMemory<byte> command,
+        bool isBehindOthers,
+        Instant now,
+        out RejectedException? rejection
+    )
+    {
+        rejection = null;
+        bool isLarge = need.Bytes > space.Budget.SegmentBytes / 8;
+        (NodeId Node, SpaceReport Report)? shortage = services.Disk.CanMeasure
+            ? space.Quorum.FindShortage(need, isLarge, space.Admitted.Bytes, now)
+            : null;
+        shortage = own.Fits(need) ? shortage : (core.Id, own);
+        if (shortage is not var (node, report) || IsPermittedDeletion(need, report, command))
+        {
+            if (_unfit.Since != Instant.Never)
+            {
+                _unfit = (Instant.Never, Instant.DistantPast);
+                space.EndDemand(now);
+            }
+
+            return true;
+        }
+
+        bool expectsSpace = node == core.Id ? space.Demand(need, now).ExpectsSpace : report.ExpectsSpace;
+        rejection = WaitOrReject(node, report with { ExpectsSpace = expectsSpace || isBehindOthers }, need, now);
+        return false;
+    }
+
+    private bool IsPermittedDeletion(in SpaceNeed need, in SpaceReport report, ReadOnlyMemory<byte> command) =>
+        need.Bytes <= Math.Max(report.AvailableFor(need), space.Budget.DeletionBytes)
+        && machine?.HasRoomFor(command, isDiskFull: true) == true;
+
+    private RejectedException? WaitOrReject(NodeId node, in SpaceReport report, in SpaceNeed need, Instant now)
+    {
+        _unfit = (now < _unfit.Last + WaitGap ? _unfit.Since : now, now);
+
+        // A write that can't fit even after a snapshot must not keep the later ones waiting for that snapshot.
+        bool isTooLarge = need.StateBytes > report.StateBytesMax;
+        TimeSpan waitMax =
+            isTooLarge || need.Bytes > space.Budget.NodeDisk.TotalBytes - (2 * space.Budget.StateBytes)
+                ? GroupSpace.ShortWait
+            : node == core.Id ? space.WaitMax
+            : GroupSpace.SnapshotWait;
+        if (space.Admitted.Bytes > 0 || (report.ExpectsSpace && now < _unfit.Since + waitMax))
+        {
+            space.CheckSoon(now);
+            return null;
+        }
+
+        string disk = node == core.Id ? "the leader's disk" : $"the disk of {node}, which a quorum needs,";
+        string reason =
+            isTooLarge
+                ? $"the data would grow to {DiskUsage.Format(need.StateBytes)}, and {disk} is full at "
+                    + $"{DiskUsage.Format(report.StateBytesMax)}. The disk must also hold snapshots of the data. "
+                    + "Delete data, or add disk space."
+            : report.IsFull ? $"{disk} is full. Delete data, or add disk space."
+            : $"it needs {DiskUsage.Format(need.Bytes)} of disk space, and {disk} has only "
+                + $"{DiskUsage.Format(report.AvailableFor(need))} available. Free disk space, or make the changes in "
+                + "smaller portions. Deleting data also needs space.";
+        if (isTooLarge && space.Budget.StateBytes == 0)
+        {
+            reason += $" Commands of up to {OpaqueDeletionBytesMax} bytes are still accepted.";
+        }
+
+        string usage = node == core.Id ? space.ExplainUsage() : report.Usage;
+        string message = $"The command had no effect, because {reason}{usage}";
+        return new RejectedException(RejectReason.DiskFull, services.Names?.In(message) ?? message);
+    }
+}

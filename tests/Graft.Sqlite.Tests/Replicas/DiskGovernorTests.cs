@@ -1,0 +1,125 @@
+using System.IO.Pipelines;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>Tests the disk space of quorums, backups and loads. Sizes are in units of the test cluster.</summary>
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+public sealed class DiskGovernorTests
+{
+    private const int Unit = FiniteDiskCluster.Unit;
+
+    private static readonly CancellationToken None = CancellationToken.None;
+
+    [Fact]
+    public void A_node_on_a_large_disk_stays_within_six_times_its_database() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [40_000], static async cluster =>
+        {
+            await cluster.FillAsync(100);
+
+            for (int i = 0; i < 30; i++)
+            {
+                await cluster.OverwriteAsync(100, 4, totalUnits: 20);
+
+                // The sixth share is for the snapshot that is being written.
+                Assert.InRange(cluster.Disks["a"].UsedBytes, 0, ((5 * 100) + 66) * Unit);
+            }
+        });
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(150)]
+    public void Growth_is_rejected_if_the_followers_could_not_compact_it(int insert) =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [4000, 400, 400], async cluster =>
+        {
+            await cluster.WaitAsync(10);
+            await cluster.FillAsync(32);
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(async () =>
+            {
+                for (int added = 0; added < 100; added += insert)
+                {
+                    await cluster.WriteAsync(FiniteDiskCluster.Insert(insert));
+                }
+            });
+
+            Assert.Equal(RejectReason.DiskFull, full.Reason);
+            Assert.Matches("which a quorum needs.*Disk usage: .*log ", full.Message);
+            await cluster.OverwriteAsync(32, 4, totalUnits: 100);
+            await cluster.World.StopAsync("b");
+            cluster.LeaveFree("c", 4000);
+            await cluster.WaitAsync(1);
+            await cluster.WriteAsync(FiniteDiskCluster.Insert(insert));
+        });
+
+    [Fact]
+    public void A_full_disk_accepts_a_transaction_that_only_deletes() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [400], static async cluster =>
+        {
+            await cluster.FillAsync(8);
+            cluster.LeaveFree("a", 10);
+            await cluster.WaitAsync(10);
+            await Assert.ThrowsAsync<RejectedException>(() => cluster.WriteAsync("INSERT INTO other VALUES (1)"));
+
+            await cluster.Database.InTransactionAsync(
+                static each => each.ExecuteAsync(TestDatabase.Request("DELETE FROM other"), None),
+                attemptsMax: 1,
+                cancellation: None
+            );
+        });
+
+    [Fact]
+    public void Vacuum_waits_for_reclaiming_and_is_otherwise_rejected_with_the_space_that_it_needs() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [440], static async cluster =>
+        {
+            await cluster.FillAsync(60);
+            await cluster.OverwriteAsync(60, 4, totalUnits: 60);
+            await cluster.WriteAsync("VACUUM");
+            await cluster.WriteAsync(FiniteDiskCluster.Insert(30));
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(() => cluster.WriteAsync("VACUUM"));
+
+            Assert.Matches(@"needs 4\.\d MB of disk space.*Disk usage: .*data 1\.\d MB", full.Message);
+        });
+
+    [Fact]
+    public void Writes_continue_during_a_stalled_backup_on_a_disk_of_the_documented_size() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [(4 * 120) + 200], static async cluster =>
+        {
+            await cluster.FillAsync(120);
+            await cluster.OverwriteAsync(120, 4, totalUnits: 40);
+            var pipe = new Pipe(
+                new PipeOptions(readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline)
+            );
+            Task backup = cluster.Database.Machine.BackupAsync(pipe.Writer.AsStream(), cancellation: None).AsTask();
+            await cluster.WaitAsync(2);
+
+            await cluster.OverwriteAsync(120, 2, totalUnits: 100);
+            await cluster.WriteAsync(FiniteDiskCluster.Insert(2));
+
+            Assert.False(backup.IsCompleted);
+            await pipe.Reader.CompleteAsync();
+            await backup;
+        });
+
+    [Fact]
+    public void A_stalled_backup_is_canceled_if_writes_need_its_space() =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [400], static async cluster =>
+        {
+            await cluster.FillAsync(80);
+            var pipe = new Pipe(
+                new PipeOptions(readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline)
+            );
+            Task backup = cluster.Database.Machine.BackupAsync(pipe.Writer.AsStream(), cancellation: None).AsTask();
+            await cluster.WaitAsync(30);
+            Assert.False(backup.IsCompleted);
+
+            RejectedException full = await Assert.ThrowsAsync<RejectedException>(() =>
+                cluster.WriteAsync("INSERT INTO other VALUES (1)")
+            );
+            await cluster.WaitAsync(1);
+
+            Assert.Contains("backups 1.", full.Message, StringComparison.Ordinal);
+            await cluster.WriteAsync("INSERT INTO other VALUES (1)");
+            await Assert.ThrowsAsync<QueryFailedException>(() => backup);
+        });
+}
