@@ -42,6 +42,12 @@ groups:
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is applying committed entries too slowly, or has stopped applying them" }
 
+      - alert: GraftMemoryShort
+        expr: increase(graft_memory_refusals_total[10m]) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} keeps failing requests for lack of memory: raise --memory, or send smaller requests" }
+
       # The next three rules apply only to effects replication.
       - alert: GraftDataRepaired
         expr: increase(graft_group_repairs_total[1d]) > 0

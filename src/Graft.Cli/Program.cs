@@ -15,4 +15,5 @@ if (args is [SuperviseVerb.Name, ..])
     return SuperviseVerb.Run(args[1..]);
 }
 
+ProcessMemory.Claim();
 return await GraftProgram.RunAsync(args, Terminal.OfMachine());

@@ -91,7 +91,7 @@ public sealed partial class SqliteStateMachine
         await (Space?.ReclaimAsync(LoadCopies * source.Length, cancellation) ?? Task.CompletedTask);
         try
         {
-            using var worker = new SqliteWorker("SQLite load", _services.Options.Inline);
+            using var worker = new SqliteWorker("SQLite load", _services.Options.Inline) { Memory = Memory };
             return await ConvertedDatabase.MakeAsync(source, Replica.Factory, _services.Files, worker, cancellation);
         }
         catch (Exception exception)
@@ -105,6 +105,10 @@ public sealed partial class SqliteStateMachine
                     + "database's size. Nothing was loaded. Free up disk space, or send the database to another node."
                     + Space?.ExplainUsage()
             );
+        }
+        catch (Exception exception) when (MemoryScope.IsShortage(exception))
+        {
+            return (null, MemoryErrors.Load);
         }
         catch (Exception exception) when (exception is DiskException or SqliteException)
         {
@@ -133,6 +137,7 @@ public sealed partial class SqliteStateMachine
         try
         {
             using SqliteImage image = TakeImage();
+            image.ChargeTo(Memory);
             await write(image, lease?.Token ?? cancellation);
         }
         catch (Exception exception)

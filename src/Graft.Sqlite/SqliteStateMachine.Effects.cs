@@ -143,6 +143,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             InitialSettings = _services.Options.InitialSettings,
             Space = _services.Space,
             Spool = effects?.Spool,
+            Memory = Memory,
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,

@@ -53,6 +53,14 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             );
         }
 
+        if (options.MemoryBytes < MemoryShares.TotalMin)
+        {
+            throw new ArgumentException(
+                $"MemoryBytes must be at least {MemoryShares.TotalMin >> 20} MiB, but was {options.MemoryBytes}.",
+                nameof(options)
+            );
+        }
+
         if (!Enum.IsDefined(options.Replication))
         {
             throw new ArgumentException(
@@ -65,6 +73,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         _reexecutor = CreateReexecutor();
         Remote = new RemoteCalls(Transactions, _services.Queries, new PagedResults(Transactions.NewId, _services.Time));
     }
+
+    /// <inheritdoc cref="ReplicaServices.Memory"/>
+    internal SqliteMemory? Memory => _services.Memory;
 
     /// <summary>
     /// Gets the replication mode in force, as of this node's applied log. A database that is not open yet, or has not

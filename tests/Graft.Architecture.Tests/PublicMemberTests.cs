@@ -20,6 +20,7 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.RowChange",
         "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",
+        "Graft.Sqlite.SqliteOptions.MemoryBytes.",
         "Graft.Sqlite.SqliteOptions.Replication.",
         "Graft.Sqlite.SqliteStateMachine.Replication.",
     ];

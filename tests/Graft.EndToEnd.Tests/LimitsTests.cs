@@ -43,6 +43,24 @@ public sealed class LimitsTests
             Assert.All(lengths, static length => Assert.InRange(length, 16_000_000, 16_001_000));
         });
 
+    /// <summary>Every row repeats the long column name, so a result of 180 KB becomes a response of 2 GB.</summary>
+    [Fact]
+    public Task A_response_that_exceeds_the_heap_fails_alone() =>
+        PlayAsync("0x10000000", static async (_, http, cancellation) =>
+        {
+            using var sql = new StringContent(
+                "WITH s(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM s WHERE i<20000) "
+                    + $"SELECT i AS {new string('x', 100_000)} FROM s"
+            );
+            var query = new Uri("/db/query?associative&timeout=10m&db_timeout=10m", UriKind.Relative);
+
+            using HttpResponseMessage answer = await http.PostAsync(query, sql, cancellation);
+
+            string body = await answer.Content.ReadAsStringAsync(cancellation);
+            Assert.Contains("the query needs more memory", body, StringComparison.Ordinal);
+            Assert.Equal("ok\n", await http.GetStringAsync(new Uri("/livez", UriKind.Relative), cancellation));
+        });
+
     /// <summary>Request headers need no authentication, and each request may send half a megabyte of them.</summary>
     [Fact]
     public Task Unfinished_request_headers_fit_in_a_small_heap() =>

@@ -9,19 +9,6 @@ internal static class ClusterChangeRetention
 {
     internal const string Key = "changes";
 
-    private static readonly (string Unit, long Bytes)[] Sizes =
-    [
-        ("TiB", 1L << 40),
-        ("GiB", 1L << 30),
-        ("MiB", 1L << 20),
-        ("KiB", 1L << 10),
-        ("TB", 1_000_000_000_000),
-        ("GB", 1_000_000_000),
-        ("MB", 1_000_000),
-        ("KB", 1_000),
-        ("B", 1),
-    ];
-
     private static readonly (string Unit, long Seconds)[] Ages = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)];
 
     /// <summary>Returns the setting in a node's report; null if row changes are off.</summary>
@@ -38,12 +25,9 @@ internal static class ClusterChangeRetention
 
         long seconds = (long)retention.Age.TotalSeconds;
         (string Unit, long Seconds) age = seconds == 86_400 ? Ages[1] : Ages.First(each => seconds % each.Seconds == 0);
-        (string Unit, long Bytes) size = Sizes
-            .Where(each => retention.Bytes % each.Bytes == 0)
-            .MaxBy(static each => each.Bytes);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{seconds / age.Seconds}{age.Unit},{retention.Bytes / size.Bytes}{size.Unit}"
+            $"{seconds / age.Seconds}{age.Unit},{ByteSizes.Format(retention.Bytes)}"
         );
     }
 
@@ -67,7 +51,7 @@ internal static class ClusterChangeRetention
             }
             else
             {
-                bytes = (bytes is null ? ParseSize(part) : null)
+                bytes = (bytes is null ? ByteSizes.Parse(part) : null)
                     ?? throw Failure.Usage($"{Key}: expected on, off, or limits such as 24h,1GiB, found '{value}'");
             }
         }
@@ -132,16 +116,4 @@ internal static class ClusterChangeRetention
 
     private static FailureException Refuse(string message) =>
         new(new Failure(FailureCode.Refused, message) { Outcome = Outcome.NotApplied });
-
-    private static long? ParseSize(string text) =>
-        Array.Find(Sizes, each => text.EndsWith(each.Unit, StringComparison.OrdinalIgnoreCase))
-            is { Unit: not null } size
-        && double.TryParse(
-            text.AsSpan(0, text.Length - size.Unit.Length),
-            NumberStyles.AllowDecimalPoint,
-            CultureInfo.InvariantCulture,
-            out double count
-        )
-            ? long.CreateSaturating(count * size.Bytes)
-            : null;
 }

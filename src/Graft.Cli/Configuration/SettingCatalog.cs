@@ -419,6 +419,16 @@ internal static class SettingCatalog
         Default = "on",
     };
 
+    internal static readonly Setting Memory = new(
+        "memory",
+        "GRAFT_MEMORY",
+        "--memory",
+        "A node's memory budget, such as 2GiB. If unset, the node uses the container's or machine's memory"
+    )
+    {
+        Use = SettingUse.Nodes,
+    };
+
     internal static readonly Setting StopDelay = new(
         "stop-delay",
         "GRAFT_STOP_DELAY",
@@ -522,6 +532,7 @@ internal static class SettingCatalog
         RequireCertificate,
         AllowPlain,
         Page,
+        Memory,
         StopDelay,
         TrustProxy,
         Archive,

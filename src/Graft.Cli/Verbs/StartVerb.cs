@@ -180,6 +180,7 @@ internal static class StartVerb
             Election,
             PriorityFlag.Option,
             Page,
+            MemoryFlag.Option,
             Delay,
             Level,
             Otlp,
@@ -218,6 +219,7 @@ internal static class StartVerb
                 Election,
                 PriorityFlag.Option,
                 Page,
+                MemoryFlag.Option,
                 Delay,
                 Archive,
                 ArchiveKey,
@@ -293,6 +295,7 @@ internal static class StartVerb
         server.Archive = ReadArchive(run);
         server.ArchiveKeyFile = run.Text(ArchiveKey, SettingCatalog.ArchiveKey);
         server.ConsoleMode = ReadPage(run);
+        server.MemoryBytes = ProcessMemory.Limit(MemoryFlag.Read(run));
         server.StopDelay = ReadDelay(run);
         if (ReadKeys(run) is { } keys)
         {

@@ -130,7 +130,7 @@ internal sealed class RestoreApi(
     private async Task RestoreDatabaseAsync(RequestContext exchange, string path, string database)
     {
         string? fault = null;
-        using (var worker = new SqliteWorker("SQLite restore", inline: false))
+        using (var worker = new SqliteWorker("SQLite restore", inline: false) { Memory = server.SqliteMemory })
         {
             await worker.RunAsync(() => fault = ExternalFile.FindFault(path, server.SqliteLibrary, out _));
         }

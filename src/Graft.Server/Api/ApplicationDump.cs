@@ -45,7 +45,7 @@ internal static class ApplicationDump
                 );
             }
 
-            using var worker = new SqliteWorker("SQLite dump", inline: false);
+            using var worker = new SqliteWorker("SQLite dump", inline: false) { Memory = options.SqliteMemory };
             await worker.RunAsync(() =>
             {
                 using var database = DatabaseFile.Open(copy, options.SqliteLibrary);

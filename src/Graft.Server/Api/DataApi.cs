@@ -359,9 +359,19 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         }
 
         var tail = new ResponseMetadata(exchange.Elapsed, exchange.Parameters.Has("raft_index") ? applied.Value : null);
-        await exchange.RespondLargeAsync(output =>
-            new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing: false, tail)
-        );
+        try
+        {
+            await exchange.RespondLargeAsync(output =>
+                new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing: false, tail)
+            );
+        }
+        catch (OutOfMemoryException) when (!exchange.Response.HasStarted)
+        {
+            var refusal = new SqlAnswer([], 0, MemoryErrors.Query);
+            await HttpText.WriteJsonAsync(exchange.Http, output =>
+                new AnswerWriter(output, form).Write(refusal, statements, isAllOrNothing: false, tail)
+            );
+        }
     }
 
     private static Task RespondWithLinesAsync(
@@ -550,7 +560,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             && exchange.Request.ContentType?.StartsWith("text/plain", StringComparison.OrdinalIgnoreCase) == true
             && body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'[', ..];
         return isText
-            ? [new SqlStatement(SqlEncoding.Read(body, exchange.Request.ContentType))]
+            ? [SqlEncoding.ReadStatement(body, exchange.Request.ContentType)]
             : StatementParser.Parse(
                 exchange.Reserve(body),
                 isLossless: exchange.Parameters.Find("typing") == "lossless"

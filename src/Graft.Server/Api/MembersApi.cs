@@ -63,7 +63,7 @@ internal sealed class MembersApi(ClusterView cluster)
         ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
         try
         {
-            using var document = JsonDocument.Parse(body);
+            using JsonDocument document = JsonTree.Parse(body);
             return Read(status, document.RootElement);
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)

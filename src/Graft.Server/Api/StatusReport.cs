@@ -48,6 +48,12 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                 ["current_time"] = now.ToString("O", CultureInfo.InvariantCulture),
                 ["uptime"] = Text(now - _began),
             },
+            ["memory"] = new JsonObject
+            {
+                ["budget"] = cluster.Options.MemoryBytes ?? 0,
+                ["refusals"] = cluster.Options.SqliteMemory?.Refusals ?? 0,
+                ["sqlite"] = cluster.Options.SqliteMemory?.Used ?? 0,
+            },
             ["os"] = new JsonObject { ["hostname"] = Environment.MachineName, ["pid"] = Environment.ProcessId },
             ["runtime"] = new JsonObject
             {

@@ -19,6 +19,23 @@ internal sealed class DatabaseMeter : IDisposable
             () => machine.StructuralDamage is null ? 0 : 1,
             description: "1 if this node has found database corruption that affects every node's copy, else 0."
         );
+        _meter.CreateObservableGauge(
+            "graft.memory.budget",
+            () => machine.Memory?.Shares.Total ?? 0,
+            "By",
+            "The node's memory budget, or 0 if it has none."
+        );
+        _meter.CreateObservableGauge(
+            "graft.memory.sqlite",
+            () => machine.Memory?.Used ?? 0,
+            "By",
+            "Memory that SQLite has allocated from the budget, including caches."
+        );
+        _meter.CreateObservableCounter(
+            "graft.memory.refusals",
+            () => machine.Memory?.Refusals ?? 0,
+            description: "Statements and requests that failed because the memory budget had no room."
+        );
     }
 
     public void Dispose() => _meter.Dispose();

@@ -85,6 +85,10 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             await Failures.RespondAsync(context, failure, _names);
         }
+        catch (OutOfMemoryException)
+        {
+            await Failures.RespondOutOfMemoryAsync(context);
+        }
         finally
         {
             _gate.Leave();

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net.WebSockets;
 using System.Runtime.ExceptionServices;
 using System.Text;
@@ -141,7 +140,7 @@ internal sealed class HranaSocket(
         RequestMemoryLease? lease = resources.RequestLeaseFor(_client?.Share ?? exchange.Share);
         try
         {
-            var body = new ArrayBufferWriter<byte>(ChunkBytes);
+            var body = new BodyBuffer(expectedBytes: null);
             while (!piece.EndOfMessage)
             {
                 timeout.CancelAfter(PauseMax);
@@ -167,6 +166,7 @@ internal sealed class HranaSocket(
                 );
             }
 
+            body.EnsureRoomToParse();
             if (await DispatchAsync(_reader.ReadMessage(body.WrittenMemory, lease), lease))
             {
                 lease = null;

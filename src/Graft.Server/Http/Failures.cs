@@ -81,6 +81,25 @@ internal static class Failures
         return HttpText.WriteAsync(context, message);
     }
 
+    /// <summary>Reports a lack of memory at an unknown stage of a request, possibly after a write.</summary>
+    internal static Task RespondOutOfMemoryAsync(HttpContext context)
+    {
+        if (context.Response.HasStarted || context.Response.BodyWriter.UnflushedBytes > 0)
+        {
+            context.Abort();
+            return Task.CompletedTask;
+        }
+
+        EndConnection(context);
+        SetUnknown(context);
+        context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+        return HttpText.WriteAsync(
+            context,
+            "the request or its response needs more memory than is available. If it contains writes, check whether "
+                + $"they were applied. Then send or select less data at a time, {MemoryErrors.Advice}"
+        );
+    }
+
     /// <summary>Marks the response of a timed-out write to show that the write may still take effect.</summary>
     internal static void SetUnknown(HttpContext context) => context.Response.Headers[Outcome] = Unknown;
 

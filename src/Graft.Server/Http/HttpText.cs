@@ -14,11 +14,13 @@ internal static class HttpText
     /// <summary>
     /// Writes JSON, buffered in full so that Content-Length is set and an error can't leave a partial response.
     /// </summary>
-    internal static Task WriteJsonAsync(HttpContext context, Action<ArrayBufferWriter<byte>> write)
+    internal static async Task WriteJsonAsync(HttpContext context, Action<IBufferWriter<byte>> write)
     {
-        var body = new ArrayBufferWriter<byte>(512);
+        using var body = new PooledBufferWriter();
         write(body);
-        return WriteAsync(context, "application/json; charset=utf-8", body.WrittenMemory);
+        context.Response.ContentType = "application/json; charset=utf-8";
+        context.Response.ContentLength = body.WrittenCount;
+        await body.SendAsync(context.Response.BodyWriter, context.RequestAborted);
     }
 
     private static async Task WriteAsync(HttpContext context, string type, ReadOnlyMemory<byte> body)

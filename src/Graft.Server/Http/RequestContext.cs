@@ -186,14 +186,20 @@ internal sealed class RequestContext(
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadAuthenticatedBodyAsync()
     {
-        var body = new ArrayBufferWriter<byte>((int)Math.Clamp(Request.ContentLength ?? 256, 1, 1 << 20));
+        const int LargeBodyBytes = 4 << 20;
+        long reserved = 0;
+        var body = new BodyBuffer(Request.ContentLength);
         while (true)
         {
             ReadResult read = await ReadAsync();
             try
             {
-                TakeBody(read.Buffer.Length);
-                _bodyBytes += read.Buffer.Length;
+                // A large body reserves its whole length. Otherwise several could each get a part, and all fail.
+                long arrived = body.WrittenCount + read.Buffer.Length;
+                long needed = arrived > LargeBodyBytes ? Math.Max(arrived, Request.ContentLength ?? 0) : arrived;
+                TakeBody(needed - reserved);
+                _bodyBytes += needed - reserved;
+                reserved = needed;
                 if (_bodyBytes > options.RequestBytesMax)
                 {
                     throw new RequestRefusedException(
@@ -202,10 +208,8 @@ internal sealed class RequestContext(
                     );
                 }
 
-                foreach (ReadOnlyMemory<byte> segment in read.Buffer)
-                {
-                    body.Write(segment.Span);
-                }
+                read.Buffer.CopyTo(body.GetMemory((int)read.Buffer.Length).Span);
+                body.Advance((int)read.Buffer.Length);
             }
             finally
             {
@@ -216,6 +220,7 @@ internal sealed class RequestContext(
 
             if (read.IsCompleted)
             {
+                body.EnsureRoomToParse();
                 return body.WrittenMemory;
             }
         }

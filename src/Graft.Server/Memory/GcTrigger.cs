@@ -1,3 +1,5 @@
+using Graft.Sqlite;
+
 namespace Graft.Server;
 
 /// <summary>

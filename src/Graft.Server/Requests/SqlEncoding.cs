@@ -18,6 +18,12 @@ internal static class SqlEncoding
 {
     private const int HeadBytes = 4;
 
+    /// <summary>Like <see cref="Read"/>, but doesn't copy plain UTF-8. A string would be twice as large.</summary>
+    internal static SqlStatement ReadStatement(ReadOnlyMemory<byte> body, string? contentType) =>
+        Utf8.IsValid(body.Span) && !body.Span.Contains((byte)0) && !body.Span.StartsWith(Encoding.UTF8.Preamble)
+            ? SqlStatement.FromUtf8(body)
+            : new SqlStatement(Read(body, contentType));
+
     /// <summary>Decodes SQL text that is entirely in memory.</summary>
     /// <param name="body">The encoded text.</param>
     /// <param name="contentType">The request's Content-Type.</param>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -216,12 +217,28 @@ internal static class StatementParser
     private static SqlValue ReadTagged(ref Utf8JsonReader reader, string tag)
     {
         SqlValue value =
-            reader.TokenType == JsonTokenType.String && TaggedValue.TryRead(tag, reader.GetString()!, out SqlValue read)
+            reader.TokenType == JsonTokenType.String && TryReadTagged(ref reader, tag, out SqlValue read)
                 ? read
                 : throw new RequestRefusedException($"{tag} must be {TaggedValue.Describe(tag)}");
         return reader.Read() && reader.TokenType == JsonTokenType.EndObject
             ? value
             : throw new RequestRefusedException($"{tag} must be the only member of its object");
+    }
+
+    // Decodes a blob without an intermediate string, which would be almost three times as large.
+    private static bool TryReadTagged(ref Utf8JsonReader reader, string tag, out SqlValue value)
+    {
+        if (tag == TaggedValue.Blob && !reader.ValueIsEscaped)
+        {
+            byte[] bytes = new byte[Base64.GetMaxDecodedFromUtf8Length(reader.ValueSpan.Length)];
+            if (Base64.DecodeFromUtf8(reader.ValueSpan, bytes, out _, out int length) == OperationStatus.Done)
+            {
+                value = SqlValue.FromBlob(bytes.AsMemory(0, length));
+                return true;
+            }
+        }
+
+        return TaggedValue.TryRead(tag, reader.GetString()!, out value);
     }
 
     private static SqlValue ReadNumber(ref Utf8JsonReader reader)

@@ -109,9 +109,16 @@ internal sealed class GoJson(IBufferWriter<byte> output, bool isPretty = false)
     {
         Separate();
         Put((byte)'"');
-        int length = Base64Length(bytes.Length);
-        System.Buffers.Text.Base64.EncodeToUtf8(bytes, output.GetSpan(length), out _, out int written);
-        output.Advance(written);
+        while (!bytes.IsEmpty)
+        {
+            // A multiple of three needs no padding.
+            int count = Math.Min(bytes.Length, 3 << 12);
+            Span<byte> target = output.GetSpan(Base64Length(count));
+            System.Buffers.Text.Base64.EncodeToUtf8(bytes[..count], target, out _, out int written);
+            output.Advance(written);
+            bytes = bytes[count..];
+        }
+
         Put((byte)'"');
     }
 

@@ -1,11 +1,22 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
 /// <summary>Helpers for reading, navigating and writing JSON trees, such as status reports.</summary>
 internal static class JsonTree
 {
+    // A document has 12 bytes of metadata for each token, in a buffer that doubles, and the caller may clone it.
+    private const int BytesPerByte = 32;
+
+    /// <summary>Parses a request body within the node's memory budget.</summary>
+    internal static JsonDocument Parse(ReadOnlyMemory<byte> body)
+    {
+        using HeapLimit.Reservation reservation = HeapLimit.ForRequest((long)BytesPerByte * body.Length);
+        return JsonDocument.Parse(body);
+    }
+
     /// <summary>Parses an object whose only member is a string.</summary>
     /// <param name="body">The untrusted request body.</param>
     /// <param name="name">The member's name.</param>
@@ -14,7 +25,7 @@ internal static class JsonTree
     {
         try
         {
-            using var document = JsonDocument.Parse(body);
+            using JsonDocument document = Parse(body);
             return
                 document.RootElement is { ValueKind: JsonValueKind.Object } root
                 && root.EnumerateObject().Count() == 1
@@ -37,7 +48,7 @@ internal static class JsonTree
     {
         try
         {
-            using var document = JsonDocument.Parse(body);
+            using JsonDocument document = Parse(body);
             var reader = new Utf8JsonReader(body.Span);
             while (reader.Read())
             {

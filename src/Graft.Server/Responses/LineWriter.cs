@@ -48,16 +48,25 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
     {
         SqlFailure? refusal = null;
         RowShape? shape = null;
-        await foreach (SqlAnswer chunk in chunks.WithCancellation(cancellation))
+        try
         {
-            refusal = chunk.Refusal;
-            for (int i = 0; i < chunk.Results.Count; i++)
+            await foreach (SqlAnswer chunk in chunks.WithCancellation(cancellation))
             {
-                // A chunk's first result continues the rows that the previous chunk ended with.
-                shape =
-                    i == 0 && shape is not null && chunk.Results[0] is SqlRows ? shape : WriteHead(chunk.Results[i]);
-                await WriteRowsAsync(chunk.Results[i], shape, cancellation);
+                refusal = chunk.Refusal;
+                for (int i = 0; i < chunk.Results.Count; i++)
+                {
+                    // A chunk's first result continues the rows that the previous chunk ended with.
+                    shape =
+                        i == 0 && shape is not null && chunk.Results[0] is SqlRows
+                            ? shape
+                            : WriteHead(chunk.Results[i]);
+                    await WriteRowsAsync(chunk.Results[i], shape, cancellation);
+                }
             }
+        }
+        catch (InsufficientMemoryException) when (level is not null)
+        {
+            refusal = MemoryErrors.Query;
         }
 
         Line(json =>
@@ -100,13 +109,35 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
 
         for (int i = 0; i < rows.Count; i++)
         {
-            shape.WriteRow(new GoJson(output), rows[i]);
+            if (IsLarge(rows[i]))
+            {
+                // The connection would buffer the whole row, outside the memory budget.
+                using var row = new PooledBufferWriter();
+                shape.WriteRow(new GoJson(row), rows[i]);
+                await row.SendAsync(output, cancellation);
+            }
+            else
+            {
+                shape.WriteRow(new GoJson(output), rows[i]);
+            }
+
             output.Write("\n"u8);
             if (output.UnflushedBytes >= FlushBytes)
             {
                 await output.FlushAsync(cancellation);
             }
         }
+    }
+
+    private static bool IsLarge(ReadOnlySpan<SqlValue> row)
+    {
+        long bytes = 0;
+        foreach (SqlValue value in row)
+        {
+            bytes += value.Kind is SqlValueKind.Text or SqlValueKind.Blob ? value.Bytes.Length : 0;
+        }
+
+        return bytes > FlushBytes;
     }
 
     private static void WriteHead(GoJson json, SqlResult result, RowShape? shape)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -33,8 +34,13 @@ internal sealed class PooledBufferWriter : IBufferWriter<byte>, IDisposable
     {
         if (_last.Length - _length < Math.Max(1, sizeHint))
         {
+            // Escapes and repeated column names can make a response many times larger than its result.
+            int bytes = Math.Max(sizeHint, Math.Clamp(2 * _last.Length, FirstBytes, LargestBytes));
+            using HeapLimit.Reservation? reservation =
+                WrittenCount + bytes > HeapLimit.SmallBytesMax ? HeapLimit.OfProcess?.Reserve(bytes) : null;
+            byte[] next = Rent(bytes);
             _full.Enqueue((_last, _length));
-            (_last, _length) = (Rent(Math.Max(sizeHint, Math.Clamp(2 * _last.Length, FirstBytes, LargestBytes))), 0);
+            (_last, _length) = (next, 0);
         }
 
         return _last.AsMemory(_length);

@@ -18,6 +18,7 @@ public sealed class ServerOptions
     };
 
     private long? _requestBytesMax;
+    private long? _requestsBytesMax;
     private bool? _foreignKeys;
 
     /// <summary>
@@ -169,9 +170,21 @@ public sealed class ServerOptions
     /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. When this
     /// memory budget is used up, the server rejects further requests as busy. Large responses have a separate budget of
     /// the same size. Each user may use up to three quarters of each budget, or enough memory for one body of the
-    /// maximum size if that is more. Without authentication, this share applies to each client address.
+    /// maximum size if that is more. Without authentication, this share applies to each client address. If you
+    /// don't set this option, it is an eighth of <see cref="MemoryBytes"/>, from 96 to 256 MiB.
     /// </summary>
-    public long RequestsBytesMax { get; set; } = 256 << 20;
+    public long RequestsBytesMax
+    {
+        get => _requestsBytesMax ?? MemoryShares.Of(MemoryBytes).Requests;
+        set => _requestsBytesMax = value;
+    }
+
+    /// <summary>
+    /// The node's memory budget, in bytes. Must be at least 512 MiB. The budget limits SQLite's allocations, and sets
+    /// the sizes of the node's buffers. A statement that needs more memory fails. The server doesn't limit the managed
+    /// heap, which belongs to the application. Null disables the budget.
+    /// </summary>
+    public long? MemoryBytes { get; set; }
 
     /// <summary>The timeout of a request that has no <c>timeout</c> parameter. Must be positive.</summary>
     public TimeSpan DefaultTimeout
@@ -302,6 +315,12 @@ public sealed class ServerOptions
     /// <summary>The value that <see cref="Replication"/> was set to; null if it was not set.</summary>
     internal ReplicationMode? ExplicitReplication { get; private set; }
 
+    /// <summary>SQLite's share of <see cref="MemoryBytes"/>; null if there is no budget.</summary>
+    internal SqliteMemory? SqliteMemory =>
+        MemoryBytes is not { } bytes ? null
+        : field?.Shares.Total == bytes ? field
+        : field = new SqliteMemory(new MemoryShares(bytes));
+
     private string Uploads => Path.Combine(DataDirectory ?? Path.GetTempPath(), "uploads");
 
     /// <summary>Deletes unfinished uploads left by a previous run.</summary>
@@ -341,6 +360,9 @@ public sealed class ServerOptions
         node.Listen = listens;
         node.HasDatabaseBackup = StateMachine is null;
         node.Logger = LoggerFactory?.CreateLogger("Graft");
+        var shares = MemoryShares.Of(MemoryBytes);
+        (node.ReceivedBytesMax, node.CallBytesMax) = (shares.Messages, shares.Messages);
+        node.EntryMemoryMax = shares.Buffers;
         ConfigureNode?.Invoke(node);
         return node;
     }
@@ -353,6 +375,7 @@ public sealed class ServerOptions
             Library = SqliteLibrary,
             TimeZone = TimeZone,
             Replication = Replication,
+            Memory = SqliteMemory,
         };
         return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }
@@ -389,6 +412,10 @@ public sealed class ServerOptions
             Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
             "Tls: AllowsPlain and RequiresClientCertificate can't both be set, because a client that connects "
                 + "without TLS presents no certificate."
+        );
+        Require(
+            MemoryBytes is null or >= MemoryShares.TotalMin,
+            $"MemoryBytes ({MemoryBytes}) must be at least {MemoryShares.TotalMin >> 20} MiB."
         );
         Require(RequestBytesMax > 0, $"RequestBytesMax ({RequestBytesMax}) must be positive.");
         Require(LoadBytesMax > 0, $"LoadBytesMax ({LoadBytesMax}) must be positive.");

@@ -6,12 +6,17 @@ namespace Graft.Sqlite;
 /// <summary>Splits a SQL text into statements and distributes the positional parameters among them.</summary>
 internal static class StatementSplit
 {
+    // Estimates that include the objects with which a server runs each statement.
+    private const int BytesPerStatement = 512;
+    private const int BytesPerParameter = 40;
+
     internal static IReadOnlyList<SqlStatement> Split(SqlStatement text)
     {
         byte[] sql = Encoding.UTF8.GetBytes(text.Sql);
         var statements = new List<SqlStatement>();
         SqlParameter[] positional = [.. text.Parameters.Where(static value => value.Name is null)];
         SqlParameter[] named = [.. text.Parameters.Where(static value => value.Name is not null)];
+        (long bytes, long checkedBytes) = (0, 0);
         int taken = 0;
         int length;
         for (int at = 0; at < sql.Length; at += length)
@@ -35,6 +40,13 @@ internal static class StatementSplit
             SqlParameter[] values = count == 0 ? named : [.. named, .. positional.AsSpan(taken, count)];
             SqlStatement statement = SqlStatement.FromUtf8(statementSql, values);
             taken += count;
+            bytes += BytesPerStatement + (count == 0 ? 0 : (long)BytesPerParameter * values.Length);
+            if (bytes > 2 * checkedBytes)
+            {
+                checkedBytes = bytes;
+                HeapLimit.ForRequest(2 * bytes).Dispose();
+            }
+
             statements.Add(statement with { ExpectedRowCount = text.ExpectedRowCount });
         }
 

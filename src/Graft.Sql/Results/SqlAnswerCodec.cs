@@ -15,6 +15,7 @@ internal static class SqlAnswerCodec
     internal const byte ConnectionTag = 0xC5;
 
     private const int BriefBytesMax = 400;
+    private const int ResultsPerCheck = 64;
 
     private static readonly byte[] Empty = [SqlFormat.Version, Done, 0, 0];
 
@@ -71,6 +72,12 @@ internal static class SqlAnswerCodec
         var results = new SqlResult[reader.ReadCount("a count of results", 4)];
         for (int i = 0; i < results.Length; i++)
         {
+            // Many small results take far more memory as objects. Only the result of a read can be this large.
+            if (i % ResultsPerCheck == ResultsPerCheck - 1 && response.Length > 2 * SqlFormat.CommandAnswerBytesMax)
+            {
+                HeapLimit.OfProcess?.Reserve(HeapLimit.SmallBytesMax).Dispose();
+            }
+
             results[i] = ReadResult(ref reader);
         }
 

@@ -272,7 +272,7 @@ internal sealed class SqlAnswerWriter : IDisposable
     {
         Consensus.Invariant.Check(!IsOverLimit);
         int size = 2 + SqlByteWriter.SizeOf(steps) + SqlByteWriter.SizeOf(_results);
-        byte[] response = GC.AllocateUninitializedArray<byte>(size + _writer.Length - HeadBytesMax);
+        byte[] response = HeapLimit.Allocate(size + _writer.Length - HeadBytesMax);
         response[0] = SqlFormat.Version;
         response[1] = SqlAnswerCodec.Done;
         int stepsSize = SqlByteWriter.SizeOf(steps);
@@ -343,6 +343,7 @@ internal sealed class SqlAnswerWriter : IDisposable
         head.WriteBlob(message);
         head.WriteNumber(steps);
         head.WriteNumber(_results);
+        using HeapLimit.Reservation reservation = HeapLimit.ForStatement(_writer.Length);
         return [.. head.Written, .. _writer.Written[HeadBytesMax..]];
     }
 

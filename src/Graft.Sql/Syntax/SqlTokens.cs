@@ -10,7 +10,10 @@ namespace Graft.Sqlite;
 internal sealed class SqlTokens(bool isExact = false)
 {
     // An instance lives as long as its connection, so don't retain the memory that one huge statement needed.
-    private const int KeptTokensMax = 1 << 20;
+    private const int KeptTokensMax = 1 << 14;
+
+    // Includes what the analyses of a statement allocate for each token.
+    private const int BytesPerToken = 32;
 
     private readonly List<SqlToken> _tokens = [];
     private readonly Stack<int> _open = new();
@@ -82,6 +85,12 @@ internal sealed class SqlTokens(bool isExact = false)
 
     private void Add(in SqlToken token, byte first)
     {
+        if (_tokens.Count == _tokens.Capacity)
+        {
+            using HeapLimit.Reservation reservation = HeapLimit.ForStatement(2L * _tokens.Count * BytesPerToken);
+            _tokens.EnsureCapacity(_tokens.Count + 1);
+        }
+
         if (first == (byte)'(')
         {
             _open.Push(_tokens.Count);

@@ -23,7 +23,7 @@ internal sealed class SqlByteWriter : IDisposable
 
     /// <summary>Creates a writer with an array that <see cref="TakeArray"/> later returns.</summary>
     /// <param name="length">The exact number of bytes that will be written.</param>
-    internal SqlByteWriter(int length) => _buffer = GC.AllocateUninitializedArray<byte>(length);
+    internal SqlByteWriter(int length) => _buffer = HeapLimit.Allocate(length);
 
     /// <summary>The number of bytes written. Setting a lower value discards the bytes after that position.</summary>
     internal int Length { get; set; }
@@ -141,7 +141,9 @@ internal sealed class SqlByteWriter : IDisposable
         int length = checked(Length + count);
         if (length > _buffer.Length)
         {
-            byte[] larger = Rent((int)Math.Max(length, Math.Min(Array.MaxLength, 2L * _buffer.Length)));
+            // Leave room after a large value, or the few bytes that follow it would double the buffer.
+            long wanted = Math.Max(length + (count / 64L), 2L * _buffer.Length);
+            byte[] larger = Rent((int)Math.Max(length, Math.Min(Array.MaxLength, wanted)));
             _buffer.AsSpan(0, Length).CopyTo(larger);
             Return(_buffer);
             _buffer = larger;
@@ -165,7 +167,7 @@ internal sealed class SqlByteWriter : IDisposable
     internal static void Put(Span<byte> destination, long number) => Varint.Fill(destination, (ulong)number);
 
     private static byte[] Rent(int bytes) =>
-        bytes > PooledBytesMax ? GC.AllocateUninitializedArray<byte>(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
+        bytes > PooledBytesMax ? HeapLimit.Allocate(bytes) : ArrayPool<byte>.Shared.Rent(bytes);
 
     private void Return(byte[] buffer)
     {

@@ -132,8 +132,17 @@ internal sealed partial class EntryExecutor
         return find.StepOrThrow();
     }
 
-    private static int BytesOf(in SqlCost cost, int level) =>
-        EntryMeter.BytesFor(cost.Words, Math.Max(EntryMeter.BytesAt(level), cost.MinValueBytes));
+    // An estimate is needed where every node must reach the same result, and where nothing measures the real use.
+    // An observed execution repeats one that has fit into the leader's memory.
+    private bool EstimatesMemory =>
+        !(
+            session.ReplicatesEffects
+            && session.Rules.MeasuresMemory
+            && (MemoryScope.Current is not null || session.Hooks.Observer is not null)
+        );
+
+    private int BytesOf(in SqlCost cost, int level) =>
+        EntryMeter.BytesFor(EstimatesMemory ? cost.Words : 0, Math.Max(EntryMeter.BytesAt(level), cost.MinValueBytes));
 
     private void EndTooLong(SqliteStatement statement, int level, in SqlCost cost)
     {

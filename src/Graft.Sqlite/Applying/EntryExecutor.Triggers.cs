@@ -13,6 +13,7 @@ internal sealed partial class EntryExecutor
         SqlCost both = cost.With(triggers);
         if (
             !session.Rules.BoundsTriggerMemory
+            || !EstimatesMemory
             || triggers.Words == 0
             || session.TriggerGraph.FramesOf(sql, cost.Words, _authorizer.Writes, _modes.TriggersRecurse)
                 is not { } frames

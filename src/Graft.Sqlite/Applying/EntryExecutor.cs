@@ -79,6 +79,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
         {
             end = RunAtLevel(items, isLoaded, at, skipped);
         } while (end is null && !hasLittleStack);
+        _binder.Clear();
         ForgetSwitches();
         session.ThrowIfFileFailed();
         return end.GetValueOrDefault();

@@ -213,6 +213,18 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         return writer.End(decoded.Steps);
     }
 
+    // Hundreds of transactions may be waiting for their clients, each with its own caches.
+    private void ReleaseMemory()
+    {
+        MemoryScope.ThrowIfRefused();
+        session.Measure.ReleaseMemory();
+        if (MemoryScope.Current is { MustReleaseCaches: true })
+        {
+            session.Cache.Clear();
+            session.Connection.ReleasePages();
+        }
+    }
+
     private ReadOnlyMemory<byte> Run(TransactionCall call) => EndCall(BeginCall(call));
 
     private CallEnd BeginCall(TransactionCall call)
@@ -243,6 +255,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
                 session.Temporary.Recent?.Scan(call.Body.Span);
             }
 
+            ReleaseMemory();
             return ExplainMissingTable(_executor.TakeAnswer());
         }
 

@@ -45,6 +45,9 @@ internal sealed class SqliteWorker : IDisposable
         _thread.UnsafeStart();
     }
 
+    /// <summary>The budget that the thread is charged to; null if the jobs choose their own, or none.</summary>
+    internal SqliteMemory? Memory { get; set; }
+
     /// <summary>
     /// Stops the worker after the queued jobs. Waits for the worker thread to exit, unless called from that thread.
     /// </summary>
@@ -208,7 +211,11 @@ internal sealed class SqliteWorker : IDisposable
 #pragma warning disable CA1031 // Every exception is passed to the awaiting caller.
             try
             {
-                job.Work();
+                using (MemoryScope.Enter(Memory))
+                {
+                    job.Work();
+                }
+
                 job.Done.SetResult();
             }
             catch (Exception failure)

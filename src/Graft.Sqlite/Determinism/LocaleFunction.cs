@@ -110,9 +110,9 @@ internal sealed unsafe class LocaleFunction : IDisposable
             return;
         }
 
-        var locale = new ReadOnlySpan<byte>(_library.ValueText(localeValue), _library.ValueBytes(localeValue));
+        ReadOnlySpan<byte> locale = _library.BytesOf(localeValue);
         byte* start = _library.ValueText(textValue);
-        var text = new ReadOnlySpan<byte>(start, _library.ValueBytes(textValue));
+        ReadOnlySpan<byte> text = _library.BytesOf(textValue);
         if (locale is [] or [0, ..])
         {
             _library.ResultText(context, start, text.Length, SqliteLibrary.Transient);

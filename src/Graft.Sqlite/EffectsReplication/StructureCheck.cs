@@ -83,6 +83,9 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
     internal void CheckAll()
     {
         using ReaderPin pin = pinNewest();
+
+        // Comparing indexes with their tables evaluates users' expressions.
+        using var scope = MemoryScope.Enter(services.Memory);
         List<string> faults = Run(pin, static database => IntegrityCheck.Faults(database), CancellationToken.None);
         if (faults.Find(static fault => !IndexRepair.IsOfIndex(fault)) is { } damage)
         {
@@ -102,7 +105,11 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         using (SqliteWorker worker = NewWorker())
         {
             await worker.RunAsync(() =>
-                faults = Run(pin, static each => IntegrityCheck.Verdict(each) is { } fault ? [fault] : [], cancellation)
+                faults = Run(
+                    pin,
+                    static each => StoredDataCheck.Verdict(each) is { } fault ? [fault] : [],
+                    cancellation
+                )
             );
         }
 
@@ -112,20 +119,18 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
     }
 
     // A check that can't finish finds nothing, for example on a node whose older SQLite can't parse the schema.
-    private unsafe List<string> Run(
-        ReaderPin pin,
-        Func<SqliteConnection, List<string>> check,
-        CancellationToken cancellation
-    )
+    private List<string> Run(ReaderPin pin, Func<SqliteConnection, List<string>> check, CancellationToken cancellation)
     {
         List<string> faults;
         try
         {
             using SqliteConnection connection = pin.Pages.Open();
-            using CancellationTokenRegistration interrupt = cancellation.Register(() =>
-                connection.Library.Interrupt(connection.Handle)
-            );
+            using CancellationTokenRegistration interrupt = cancellation.Register(connection.Interrupt);
             faults = check(connection);
+        }
+        catch (InsufficientMemoryException)
+        {
+            return [];
         }
         catch (SqliteException exception)
         {
@@ -135,7 +140,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
             faults = isDamage ? [exception.Message] : [];
         }
 
-        return pin.Pages.Failure is null ? faults : [];
+        return pin.Pages.Failure is null && MemoryScope.Current is not { WasRefused: true } ? faults : [];
     }
 
     private async Task CheckInBackgroundAsync()

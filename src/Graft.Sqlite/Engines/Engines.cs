@@ -109,11 +109,12 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     /// <summary>Whether an engine differs from this node's at most in rules and settings. Thread-safe.</summary>
     internal bool HasOwnLibrary(string fingerprint) => Of(Own.Library, fingerprint) is not null;
 
-    private static Engine? Kept(string path, string fingerprint)
+    private Engine? Kept(string path, string fingerprint)
     {
         try
         {
-            return Of(SqliteLibrary.Load(path), fingerprint);
+            var library = SqliteLibrary.Load(path);
+            return Of(Own.Library.IsMetered ? MeteredLibraries.For(library) : library, fingerprint);
         }
         catch (SqliteLibraryException)
         {

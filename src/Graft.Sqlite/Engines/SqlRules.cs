@@ -153,6 +153,8 @@ internal sealed record SqlRules
     {
         Number = 5,
         CarriesConnections = true,
+        ExplainsResultLimit = true,
+        MeasuresMemory = true,
         MarksCheapCommits = true,
         ReleasedAs = null,
         ExtendsRowChanges = true,
@@ -542,6 +544,12 @@ internal sealed record SqlRules
 
     /// <summary>Whether the cluster may switch to effects replication, which all members then support.</summary>
     public bool AllowsEffects { get; init; }
+
+    /// <summary>The error for a write's oversized result doesn't suggest raising a fixed limit.</summary>
+    public bool ExplainsResultLimit { get; init; }
+
+    /// <summary>Under effects replication, a node's memory budget replaces the estimates of memory use.</summary>
+    public bool MeasuresMemory { get; init; }
 
     /// <summary>Row changes describe renames in full, and webhooks can have size limits and copies of rows.</summary>
     public bool ExtendsRowChanges { get; init; }

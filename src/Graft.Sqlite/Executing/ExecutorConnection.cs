@@ -6,6 +6,8 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class ExecutorConnection : IDisposable
 {
+    private const int KeptGrowthMax = 64 << 10;
+
     private readonly UploadAssembler _loads;
 
     /// <summary>Opens the database.</summary>
@@ -92,6 +94,16 @@ internal sealed class ExecutorConnection : IDisposable
                     SqlErrors.LeaderLacksEngine(missing.RequiredEngine)
                 )
             );
+        }
+    }
+
+    /// <summary>Frees what a large command has left behind. The page cache stays, because there is only one.</summary>
+    internal void ReleaseMemory()
+    {
+        Session.Measure.ReleaseMemory();
+        if (MemoryScope.Current is { Growth: > KeptGrowthMax, MustReleaseCaches: true })
+        {
+            Session.Cache.Clear();
         }
     }
 

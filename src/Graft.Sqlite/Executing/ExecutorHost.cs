@@ -42,6 +42,9 @@ internal sealed class ExecutorHost
     /// <summary>Collects large uploaded databases. If null, their chunks are stored in the database.</summary>
     internal UploadSpool? Spool { get; init; }
 
+    /// <summary>The budget that executions are charged to; null if there is none.</summary>
+    internal SqliteMemory? Memory { get; init; }
+
     /// <summary>Pins the newest committed version of the database, from any thread. Null before the switch.</summary>
     internal Func<ExecutorPin>? Pin { get; init; }
 

@@ -24,7 +24,10 @@ internal sealed partial class OverlayExecutor : SqlExecutor
     {
         _factory = Files.Open(host.Engine);
         _scratch = new PageScratch(_factory, new TemporaryBudget(long.MaxValue, host.Space) { IsForWrite = true });
-        _pages = new SpeculativePages(pin, last, _scratch);
+        _pages = new SpeculativePages(pin, last, _scratch)
+        {
+            MemoryBytesMax = MemoryShares.Of(host.Memory?.Shares.Total).Buffers,
+        };
         _deltas = new DeltaWriter(_pages, partBytesMax);
         _corruption = new CorruptionCheck(OpenToCheck, host.Time);
     }
@@ -169,6 +172,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             Files.Replacement.Clear();
         }
 
+        connection.ReleaseMemory();
         DiscardIfRolledBack(command, result);
         if ((ChangesSettings(kind) || kind == SqlCommandKind.LoadBegin) && _pages.Overlay.IsModified)
         {
@@ -235,6 +239,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
 
     private ExecutorConnection Open(IPageFile file)
     {
+        MemoryScope.GrantConnection();
         _writerPages = new WriterPages(_factory, file, _scratch);
         _writerPages.Factory.Stop = Files.Stop;
         var connection = new ExecutorConnection(_writerPages, Host, Files, _corruption);

@@ -15,12 +15,13 @@ namespace Graft.Sqlite;
 /// <param name="scratch">Holds the layers that don't fit in memory.</param>
 internal sealed class SpeculativePages(Func<ExecutorPin> pin, ExecutionId last, PageScratch scratch) : IDisposable
 {
-    private const long MemoryBytesMax = 128L << 20;
-
     private readonly Queue<(ExecutionId Id, long Layer)> _uncommitted = new();
     private (ExecutionId Id, long Layer) _committed = (last, 0);
     private PageOverlay? _overlay;
     private IDisposable? _lease;
+
+    /// <summary>The size of the layers that are kept in memory.</summary>
+    internal required long MemoryBytesMax { get; init; }
 
     /// <summary>The pages. They can be read between <see cref="Refresh"/> and <see cref="Unpin"/>.</summary>
     internal PageOverlay Overlay => _overlay ?? throw new InvalidOperationException("No version has been pinned.");

@@ -55,7 +55,7 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         Files.ForgetFailures();
         try
         {
-            Execution execution = Run(id, command, at);
+            Execution execution = RunWithinBudget(id, command, at);
             (_parts, _hasEnded) = (execution.Parts, execution.EndsExecutor);
             return _parts is null ? execution : execution with { Parts = this };
         }
@@ -181,6 +181,21 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
         return Fail(id, command, new SqlFailure(SqlFailure.OfRequest, code, message));
     }
 
+    // The scope ends before a failed execution is discarded, because rolling back must not fail.
+    private Execution RunWithinBudget(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at)
+    {
+        using var scope = MemoryScope.Enter(Host.Memory, isWrite: true);
+        try
+        {
+            return Run(id, command, at);
+        }
+        catch (SqliteException)
+        {
+            MemoryScope.ThrowIfRefused();
+            throw;
+        }
+    }
+
     private void ThrowIfStopped()
     {
         if (Files.Stop.IsSet)
@@ -229,6 +244,12 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
                     + "disk space, or change fewer rows in each request."
                     + Host.Space?.ExplainUsage()
             );
+        }
+
+        if (MemoryScope.IsShortage(cause))
+        {
+            NativeHeap.Return();
+            return MemoryErrors.Write;
         }
 
         if (cause is RejectedException or SqliteLibraryException || IsInputOutput(cause, files.SawFailure))

@@ -131,7 +131,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
 
         // This node's file has no page hashes, and its damage would reach every member.
         using SqliteConnection check = factory.OpenSuccessor(Files.Replacement.Path);
-        string? damage = IntegrityCheck.Verdict(check);
+        string? damage = StoredDataCheck.Verdict(check);
         if (factory.SawFailure)
         {
             throw new SqliteException(ResultCode.InputOutput, "I/O error while copying the database for the switch.");

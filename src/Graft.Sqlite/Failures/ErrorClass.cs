@@ -102,6 +102,7 @@ internal static unsafe class ErrorClass
         SqlErrors errors
     )
     {
+        MemoryScope.ThrowIfRefused();
         if (ResultCode.Primary(code) == ResultCode.NoMemory && !fileFailed && HasMemory(library))
         {
             return (ResultCode.TooBig, errors.AllocationTooLarge);
@@ -141,6 +142,11 @@ internal static unsafe class ErrorClass
     /// </remarks>
     private static bool HasMemory(SqliteLibrary library)
     {
+        if (library.IsMetered)
+        {
+            return !SqliteAllocator.TakeFailure();
+        }
+
         // The application may have set a process-wide heap limit for the library. A negative argument only reads the
         // limit (https://sqlite.org/c3ref/hard_heap_limit64.html).
         if (library.HardHeapLimit(-1) > 0)

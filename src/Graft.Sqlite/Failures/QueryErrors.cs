@@ -7,9 +7,6 @@ internal static class QueryErrors
         "the query is too expensive: its views and common table expressions expand to millions of tokens; "
         + "split it into simpler queries";
 
-    internal const string OutOfMemory =
-        "the query needs more memory than SQLite or this node allows; select or aggregate less data at a time";
-
     internal const string NotRun = "the query was not run because an earlier query in the request exceeded a limit";
 
     internal const string BlockedCheckpoint =

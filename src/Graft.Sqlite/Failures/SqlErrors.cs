@@ -26,7 +26,8 @@ internal partial class SqlErrors
 
     /// <summary>Returns the wording that a rule set requires.</summary>
     internal static SqlErrors For(SqlRules rules) =>
-        rules.HasStandardErrors ? Standard
+        rules.ExplainsResultLimit ? FifthSqlErrors.Instance
+        : rules.HasStandardErrors ? Standard
         : rules.Number == SqlRules.First.Number ? ReleasedSqlErrors.First
         : ReleasedSqlErrors.SecondAndThird;
 

@@ -104,12 +104,7 @@ internal sealed unsafe class RecordedFunctionResults(SqliteLibrary library) : ID
             _arguments.AppendData(head);
             if (length > 0)
             {
-                _arguments.AppendData(
-                    new ReadOnlySpan<byte>(
-                        type == Text ? library.ValueText(values[i]) : library.ValueBlob(values[i]),
-                        length
-                    )
-                );
+                _arguments.AppendData(library.BytesOf(values[i], asText: type == Text));
                 bytes += length;
             }
         }

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -52,9 +50,9 @@ internal unsafe struct TextBuffer
             // byte.
             long needed = length + count;
             int capacity = (int)Math.Max(Smallest, Math.Max(needed, Math.Min(2 * needed, maxLength)) + Overhead);
-            byte* grown = (byte*)NativeMemory.Alloc((nuint)capacity);
+            byte* grown = SqliteAllocator.Allocate(capacity);
             Text.CopyTo(new Span<byte>(grown + 1, Length));
-            NativeMemory.Free(_start);
+            SqliteAllocator.Free(_start);
             _start = grown;
             _capacity = capacity;
         }
@@ -94,7 +92,7 @@ internal unsafe struct TextBuffer
         if (_capacity != capacity)
         {
             Free();
-            _start = (byte*)NativeMemory.Alloc((nuint)capacity);
+            _start = SqliteAllocator.Allocate(capacity);
             _capacity = capacity;
         }
 
@@ -104,7 +102,7 @@ internal unsafe struct TextBuffer
     /// <summary>Frees the buffer's memory.</summary>
     internal void Free()
     {
-        NativeMemory.Free(_start);
+        SqliteAllocator.Free(_start);
         this = default;
     }
 }

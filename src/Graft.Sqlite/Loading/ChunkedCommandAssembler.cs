@@ -107,7 +107,7 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
             }
         }
 
-        command = new byte[announced.Size];
+        command = HeapLimit.Allocate((int)announced.Size);
         int arrived = 0;
         using SqliteStatement parts = session.Connection.Prepare($"SELECT bytes {PartsOfCommand} ORDER BY offset");
         BindOffsetRange(parts, logIndex);

@@ -37,6 +37,9 @@ internal sealed class SqlMeasure(bool isExact = false)
     private int _nesting;
     private Relation _all = Relation.Table;
 
+    /// <summary>Frees the tokens of a very long statement.</summary>
+    internal void ReleaseMemory() => _tokens.Read([]);
+
     /// <summary>Measures the first statement of an SQL text.</summary>
     /// <param name="sql">The SQL text.</param>
     /// <param name="schema">The costs of the schema's names.</param>

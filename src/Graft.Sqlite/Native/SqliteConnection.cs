@@ -207,6 +207,18 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>Sets one of SQLite's run-time limits (https://sqlite.org/c3ref/limit.html).</summary>
     internal void SetLimit(int limit, int value) => Library.Limit(Handle, limit, value);
 
+    /// <summary>Empties the page cache. Changed pages are spilled, as they are when the cache is full.</summary>
+    /// <exception cref="SqliteException">A changed page could not be written.</exception>
+    internal void ReleasePages()
+    {
+        int code = Library.FlushCache(Handle);
+        Library.ReleaseMemory(Handle);
+        if (ResultCode.Primary(code) is not (ResultCode.Ok or ResultCode.Busy))
+        {
+            throw new SqliteException(code, SqliteLibrary.Text(Library.ErrorText(code)));
+        }
+    }
+
     /// <summary>Sets the maximum length of a string, blob or row.</summary>
     internal void LimitValues(int bytes) => Library.Limit(Handle, 0, bytes);
 

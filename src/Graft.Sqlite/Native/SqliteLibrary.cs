@@ -140,6 +140,8 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, int, int> BackupStep;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> BackupFinish;
     internal readonly delegate* unmanaged[Cdecl]<nint, void> Interrupt;
+    internal readonly delegate* unmanaged[Cdecl]<nint, int> FlushCache;
+    internal readonly delegate* unmanaged[Cdecl]<nint, int> ReleaseMemory;
     internal readonly delegate* unmanaged[Cdecl]<int, long> MemoryHighwater;
     internal readonly delegate* unmanaged[Cdecl]<long, long> HardHeapLimit;
 
@@ -157,7 +159,7 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<VfsTable*, int, int> VfsRegister;
     internal readonly delegate* unmanaged[Cdecl]<VfsTable*, int> VfsUnregister;
 
-    private static readonly bool StackVariadics =
+    internal static readonly bool StackVariadics =
         OperatingSystem.IsMacOS() && RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
 
     // SQLITE_TESTCTRL_LOCALTIME_FAULT accepts a callback since 3.37.
@@ -169,6 +171,7 @@ internal sealed unsafe class SqliteLibrary
     private readonly nint _handle;
     private readonly nint _databaseConfig;
     private readonly nint _testControl;
+    private SqliteLibrary? _original;
 
     private SqliteLibrary(nint handle, string name)
     {
@@ -300,6 +303,8 @@ internal sealed unsafe class SqliteLibrary
         BackupStep = (delegate* unmanaged[Cdecl]<nint, int, int>)Export("sqlite3_backup_step");
         BackupFinish = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_backup_finish");
         Interrupt = (delegate* unmanaged[Cdecl]<nint, void>)Export("sqlite3_interrupt");
+        FlushCache = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_db_cacheflush");
+        ReleaseMemory = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_db_release_memory");
         Allocate = (delegate* unmanaged[Cdecl]<int, byte*>)Export("sqlite3_malloc");
         MemoryHighwater = (delegate* unmanaged[Cdecl]<int, long>)Export("sqlite3_memory_highwater");
         HardHeapLimit = (delegate* unmanaged[Cdecl]<long, long>)Export("sqlite3_hard_heap_limit64");
@@ -335,6 +340,12 @@ internal sealed unsafe class SqliteLibrary
     /// </summary>
     internal nint Reference { get; }
 
+    /// <summary>Whether libraries are metered as they are loaded. Set only if no other code uses SQLite.</summary>
+    internal static bool MetersAll { get; set; }
+
+    /// <summary>Whether the library allocates through <see cref="SqliteAllocator"/>.</summary>
+    internal bool IsMetered { get; private set; }
+
     /// <summary>The path or name from which the library was loaded.</summary>
     internal string Name { get; }
 
@@ -358,10 +369,11 @@ internal sealed unsafe class SqliteLibrary
     /// thread-local storage could not be freed.
     /// </summary>
     /// <param name="path">A path, or a name that the system loader resolves; null for the bundled library.</param>
+    /// <param name="original">The library of which the file is a private copy, to be metered.</param>
     /// <exception cref="SqliteLibraryException">
     /// The library is missing or unusable. The message gives the reason.
     /// </exception>
-    internal static SqliteLibrary Load(string? path)
+    internal static SqliteLibrary Load(string? path, SqliteLibrary? original = null)
     {
         string name = path ?? "e_sqlite3";
         lock (LoadGate)
@@ -378,7 +390,17 @@ internal sealed unsafe class SqliteLibrary
                     $"Could not load a SQLite library from '{path}'. Specify the path of a file such as "
                         + "libsqlite3.so.0, or omit the path to use the bundled library."
                 );
-            var loaded = new SqliteLibrary(handle, name);
+            var loaded = new SqliteLibrary(handle, original?.Name ?? name) { _original = original };
+            if (Loaded.Values.FirstOrDefault(other => other._handle == handle) is { } sameFile)
+            {
+                loaded.IsMetered = sameFile.IsMetered;
+            }
+            else if (MetersAll || original is not null)
+            {
+                SqliteAllocator.Install(loaded);
+                loaded.IsMetered = true;
+            }
+
             if (loaded._testControl != 0 && loaded.VersionNumber >= FirstWithOwnLocalTime)
             {
                 // Loading a dump must produce the same rows in a standalone database as in the cluster.
@@ -392,7 +414,7 @@ internal sealed unsafe class SqliteLibrary
     /// <summary>Returns the file that the library was loaded from; null if the system does not report it.</summary>
     internal string? FindFile()
     {
-        nint address = (nint)Step;
+        nint address = (nint)(_original ?? this).Step;
         using var process = Process.GetCurrentProcess();
         return process
             .Modules.Cast<ProcessModule>()
@@ -510,7 +532,8 @@ internal sealed unsafe class SqliteLibrary
             return sql;
         }
 
-        byte[] terminated = new byte[sql.Length + 1];
+        byte[] terminated = HeapLimit.Allocate(sql.Length + 1);
+        terminated[^1] = 0;
         sql.CopyTo(terminated);
         return terminated;
     }

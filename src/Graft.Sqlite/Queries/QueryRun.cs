@@ -95,7 +95,7 @@ internal static class QueryRun
             // SQLite's error message can push the result over its limit.
             if (state.Refusal is null && reader.Answer.IsOverLimit)
             {
-                state.Refuse(ResultCode.TooBig, TooLong(head));
+                state.Refuse(ResultCode.TooBig, TooLong(state));
             }
         }
         finally
@@ -283,7 +283,10 @@ internal static class QueryRun
         statement.ResetSteps();
         reader.Hooks.Authorizer.BeginRun();
 
-        int valueBytes = EntryMeter.BytesFor(cost.Words, FixedSettings.ValueBytesMax);
+        // Without a budget, only an estimate from the statement's length bounds its memory.
+        int valueBytes = MemoryScope.Current is null
+            ? EntryMeter.BytesFor(cost.Words, FixedSettings.ValueBytesMax)
+            : FixedSettings.ValueBytesMax;
         reader.Connection.LimitValues(valueBytes);
         reader.Functions.LimitValues(valueBytes);
 
@@ -338,7 +341,7 @@ internal static class QueryRun
         }
 
         limit ??=
-            answer.IsOverLimit ? TooLong(state.Head)
+            answer.IsOverLimit ? TooLong(state)
             : ResultCode.Primary(code) == ResultCode.TooBig && valueBytes < FixedSettings.ValueBytesMax
                 ? SqlErrors.Standard.ValuesTooLarge(cost.Words, valueBytes)
             : null;
@@ -357,11 +360,12 @@ internal static class QueryRun
         }
     }
 
-    private static string TooLong(SqlQueryHead head) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"the result would exceed {head.AnswerBytesMax} bytes; "
-                + $"select less data, or raise the result size limit"
+    private static string TooLong(State state) =>
+        $"the result would exceed {state.Head.AnswerBytesMax} bytes; select less data, or "
+        + (
+            state.IsStream || state.Head.AnswerBytesMax < SqlQuery.AnswerBytesCeiling
+                ? "raise the result size limit"
+                : "stream the result (format=ndjson over HTTP, or graft sql --csv)"
         );
 
     private static void Fail(State state, int code)
@@ -386,8 +390,8 @@ internal static class QueryRun
                         : string.Create(
                             CultureInfo.InvariantCulture,
                             $"the query timed out after {state.Head.TimeMax.TotalSeconds:0.###} s; "
-                                + $"narrow the query, or raise the timeout"
-                        )
+                                + $"narrow the query, or "
+                        ) + (state.Head.TimeMax < SqlQuery.TimeCeiling ? "raise the timeout" : "run it on a backup")
                 );
                 break;
             case ResultCode.Full:
@@ -398,7 +402,7 @@ internal static class QueryRun
             // Queries are not replicated, so SQLite's allocation limit need not be distinguished from this node running
             // out of memory.
             case ResultCode.NoMemory:
-                state.Refuse(ResultCode.TooBig, QueryErrors.OutOfMemory);
+                state.Refuse(ResultCode.TooBig, MemoryErrors.Query.Message);
                 state.HasLostSnapshot = reader.Connection.IsAutocommit;
                 break;
             case ResultCode.ReadOnly:
@@ -413,6 +417,7 @@ internal static class QueryRun
 
     private static void FailOrThrow(State state, int code, string message)
     {
+        MemoryScope.ThrowIfRefused();
         if (!ErrorClass.IsResult(code, fileFailed: false))
         {
             throw new SqliteException(code, message);
@@ -431,6 +436,8 @@ internal static class QueryRun
 
         /// <summary>Whether the query belongs to a connection whose temporary objects don't expire.</summary>
         internal bool KeepsTemporary { get; init; }
+
+        internal bool IsStream => emit is not null;
 
         internal int Item { get; set; }
 

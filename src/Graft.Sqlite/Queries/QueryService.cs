@@ -163,19 +163,26 @@ internal sealed class QueryService(
     )
     {
         TimeSpan spent = TimeSpan.Zero;
-        while (true)
+        try
         {
-            (ReaderPool pool, Reader reader) = await readers()
-                .TakeAsync(query.Asker, isStream: give is not null, cancellation);
-            long began = time.GetTimestamp();
-            if (await RunAsync(pool, reader, query, give, spent, cancellation) is { } result)
+            while (true)
             {
-                return result;
-            }
+                (ReaderPool pool, Reader reader) = await readers()
+                    .TakeAsync(query.Asker, isStream: give is not null, cancellation);
+                long began = time.GetTimestamp();
+                if (await RunAsync(pool, reader, query, give, spent, cancellation) is { } result)
+                {
+                    return result;
+                }
 
-            // The query was preempted in favor of principals that had fewer readers, or the reader's generation was
-            // replaced. Retry on a later snapshot, which is just as valid.
-            spent += time.GetElapsedTime(began);
+                // The query was preempted in favor of principals that had fewer readers, or the reader's generation was
+                // replaced. Retry on a later snapshot, which is just as valid.
+                spent += time.GetElapsedTime(began);
+            }
+        }
+        catch (Exception exception) when (MemoryScope.IsShortage(exception))
+        {
+            return SqlAnswerCodec.EncodeFailure(MemoryErrors.Query);
         }
     }
 
@@ -200,15 +207,20 @@ internal sealed class QueryService(
         // After an unexpected exception, a statement may still be active on the reader. That statement would keep the
         // old snapshot open, and the next query would read stale data.
         bool isReusable = false;
+        bool wasRefused = false;
         try
         {
-            if (!reader.TryBegin())
+            using (MemoryScope.Enter(pool.Memory))
             {
-                return;
+                if (!reader.TryBegin())
+                {
+                    return;
+                }
             }
 
             await reader.Worker.RunAsync(() =>
             {
+                using var scope = MemoryScope.Enter(pool.Memory);
                 if (
                     user is not null
                     && accounts.Current.Accounts.GetValueOrDefault(user) is var account
@@ -219,12 +231,26 @@ internal sealed class QueryService(
                 }
 
                 var reads = ReadErrorWatch.Start();
-                run();
+                try
+                {
+                    run();
+                }
+                catch (SqliteException)
+                {
+                    MemoryScope.ThrowIfRefused();
+                    throw;
+                }
+                finally
+                {
+                    wasRefused = scope is { WasRefused: true };
+                    reader.ReleaseMemory();
+                }
+
                 reads.ThrowIfFailed();
                 reader.ThrowIfUnreadable();
             });
             reader.End();
-            isReusable = !reader.IsPrivate;
+            isReusable = !reader.IsPrivate && !wasRefused;
         }
         catch (Exception exception)
             when (exception is OperationCanceledException or SqlFormatException or ChangeStreamException)
@@ -239,6 +265,10 @@ internal sealed class QueryService(
             reader.ThrowIfUnreadable();
             failed(exception);
             throw;
+        }
+        catch (OutOfMemoryException exception)
+        {
+            throw new SqliteException(ResultCode.NoMemory, MemoryErrors.Query.Message, exception);
         }
         finally
         {

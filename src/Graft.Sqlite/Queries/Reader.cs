@@ -266,6 +266,19 @@ internal sealed class Reader : IDisposable
         _isReading = false;
     }
 
+    /// <summary>Frees what a large query has left behind, so that idle readers don't use up the budget.</summary>
+    internal void ReleaseMemory()
+    {
+        Binder.Clear();
+        Answer.ReleaseBuffer();
+        Measure.ReleaseMemory();
+        if (MemoryScope.Current is { MustReleaseCaches: true })
+        {
+            Cache.Clear();
+            Connection.ReleasePages();
+        }
+    }
+
     /// <summary>Applies an account's permissions until <see cref="End"/>.</summary>
     internal void LimitTo(BytecodePermissionCheck rights)
     {

@@ -47,6 +47,9 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
     /// <summary>Whether a reader may serve more than one query. If not, it takes its snapshot when opened.</summary>
     internal bool ReusesReaders { get; init; } = true;
 
+    /// <summary>The budget that the readers are charged to; null if there is none.</summary>
+    internal SqliteMemory? Memory { get; init; }
+
     private bool MayAdmit => !_isHeld && !_isClosed && !_retired;
 
     private bool HasAllStreams_NeedsLock => _busy.Count(static reader => reader.IsStream) >= _streamsMax;
@@ -77,7 +80,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
                 share.LastQueryAt = time.GetTimestamp();
                 if (MayAdmit && MayBegin_NeedsLock(share, isStream))
                 {
-                    return (this, Begin_NeedsLock(_idle.TryPop(out Reader? idle) ? idle : open(), share, isStream));
+                    return (this, Begin_NeedsLock(_idle.TryPop(out Reader? idle) ? idle : Open(), share, isStream));
                 }
 
                 waiting = new WaitingQuery(asker, isStream, ++_waited);
@@ -207,6 +210,32 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         }
     }
 
+    // Each connection has its own copy of the schema, which may be large.
+    private Reader Open()
+    {
+        Reader reader;
+        using (MemoryScope.Enter(Memory))
+        {
+            MemoryScope.GrantConnection();
+            reader = open();
+        }
+
+        try
+        {
+            if (Memory is { } memory)
+            {
+                reader.Connection.Execute($"PRAGMA cache_size=-{memory.Shares.ReaderCache >> 10}");
+            }
+
+            return reader;
+        }
+        catch
+        {
+            reader.Dispose();
+            throw;
+        }
+    }
+
     private void Adopt(WaitingQuery[] waiting)
     {
         lock (_gate)
@@ -320,7 +349,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             _waiting--;
             try
             {
-                Reader reader = _idle.TryPop(out Reader? idle) ? idle : open();
+                Reader reader = _idle.TryPop(out Reader? idle) ? idle : Open();
                 Begin_NeedsLock(reader, share, next.IsStream);
                 if (!next.Completion.TrySetResult((this, reader)))
                 {

@@ -172,6 +172,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
 
     private byte[] Read_NeedsLock(in Chunk chunk)
     {
+        using HeapLimit.Reservation reservation = HeapLimit.ForRequest(chunk.Length);
         byte[] bytes = GC.AllocateUninitializedArray<byte>(chunk.Length);
         int code = _scratch!.Read(bytes, chunk.Offset);
         _inScratch--;

@@ -57,6 +57,7 @@ internal sealed class ExternalDatabases(
                 return null;
             }
 
+            using var scope = MemoryScope.Enter(services.Memory);
             using var view = new PinnedView(database);
             using ConnectionFactory files = services.OpenFiles(services.EngineConfig.Current);
             using ConnectionFactory factory = Over(files, view);
@@ -86,6 +87,7 @@ internal sealed class ExternalDatabases(
             )
             {
                 ReusesReaders = false,
+                Memory = services.Memory,
             }
         );
 

@@ -26,12 +26,15 @@ internal sealed class ReplicaServices
         Time = options.Time ?? TimeProvider.System;
 #pragma warning restore RS0030
         Queries = new QueryService(() => ForClient(_readers), Accounts, Suspect, NewAnswer, Time, options.Inline);
+        Memory = options.Memory ?? (options.MemoryBytes is { } bytes ? new SqliteMemory(new(bytes)) : null);
+        var library = SqliteLibrary.Load(options.Library);
+        library = Memory is null ? library : MeteredLibraries.For(library);
         string? enginesDirectory = options is { Disk: null, Inline: false }
             ? Path.GetFullPath(Path.Combine(options.Directory, "engines"))
             : null;
         EngineConfig = new ClusterEngineConfig(
             new Engines(
-                new Engine(SqliteLibrary.Load(options.Library), options.ForeignKeys, options.Rules),
+                new Engine(library, options.ForeignKeys, options.Rules),
                 enginesDirectory,
                 followsForeignKeys: options.ExplicitForeignKeys is null
             )
@@ -43,7 +46,8 @@ internal sealed class ReplicaServices
             Accounts,
             NewAnswer,
             Time,
-            options.Inline
+            options.Inline,
+            Memory
         )
         {
             Failed = Suspect,
@@ -58,6 +62,9 @@ internal sealed class ReplicaServices
     internal SqliteOptions Options { get; }
 
     internal TimeProvider Time { get; }
+
+    /// <summary>SQLite's share of the node's memory budget; null if the node has no budget.</summary>
+    internal SqliteMemory? Memory { get; }
 
     /// <summary>The writer thread, which serializes changes to the state with the start of transactions.</summary>
     internal SqliteWorker Writer { get; }
@@ -161,7 +168,7 @@ internal sealed class ReplicaServices
     }
 
     internal ReaderPool NewReaderPool(Func<Reader> open) =>
-        new(open, Options.ReadersMax, Time, watches: !Options.Inline);
+        new(open, Options.ReadersMax, Time, watches: !Options.Inline) { Memory = Memory };
 
     /// <summary>
     /// Moves queries to another generation of the database. Queries can start on any thread, and wait until the new

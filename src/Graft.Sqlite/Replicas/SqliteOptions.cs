@@ -68,6 +68,13 @@ public sealed record SqliteOptions
     /// </summary>
     public long DigestBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 
+    /// <summary>
+    /// Gets the memory budget for this database in bytes, at least 512 MiB; null for none. SQLite may allocate up to a
+    /// third of it for all queries, transactions and uncommitted writes, and a statement that needs more fails. The
+    /// node then loads a private copy of the SQLite library, so the application's own use of SQLite is unaffected.
+    /// </summary>
+    public long? MemoryBytes { get; init; }
+
     /// <summary>Gets the clock that times queries; null for the system clock.</summary>
     public TimeProvider? Time { get; init; }
 
@@ -106,6 +113,9 @@ public sealed record SqliteOptions
             );
         init;
     }
+
+    /// <summary>Replaces <see cref="MemoryBytes"/> with a budget that the owner also uses for other work.</summary>
+    internal SqliteMemory? Memory { get; init; }
 
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }

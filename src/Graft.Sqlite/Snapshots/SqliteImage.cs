@@ -44,7 +44,7 @@ internal sealed class SqliteImage(
 
         static void ThrowIfCorrupt(SqliteConnection copy)
         {
-            if (IntegrityCheck.Verdict(copy) is { } corruption)
+            if (StoredDataCheck.Verdict(copy) is { } corruption)
             {
                 throw new SqliteException(
                     ResultCode.Corrupt,
@@ -53,6 +53,9 @@ internal sealed class SqliteImage(
             }
         }
     }
+
+    /// <summary>Charges the following work to a budget. Unlike a snapshot, a client's backup may fail.</summary>
+    internal void ChargeTo(SqliteMemory? memory) => _reader?.Worker.Memory = memory;
 
     /// <summary>Writes a modified copy of the state.</summary>
     /// <param name="image">The destination stream.</param>

@@ -451,7 +451,7 @@ internal sealed class StatementReplica : IReplica
         try
         {
             using SqliteConnection connection = factory.OpenWriter(Files.Incoming);
-            string? verdict = IntegrityCheck.Verdict(connection);
+            string? verdict = StoredDataCheck.Verdict(connection);
             string? size = connection.Scalar("PRAGMA page_size");
             string? tables = connection.Scalar(
                 "SELECT count(*) FROM sqlite_master WHERE name IN ('_graft_row', '_graft_setting', '_graft_load')"

@@ -7,6 +7,9 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = false)
 {
+    private const int KeptValuesMax = 4096;
+    private const int BytesPerValue = 48;
+
     // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier
     // requests. So the server passes those values as parameters of the first item.
     private static readonly byte[] LastRowIdName = [.. "graft_last_insert_rowid"u8];
@@ -40,6 +43,7 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     internal void Clear()
     {
         _values.Clear();
+        _values.Capacity = Math.Min(_values.Capacity, KeptValuesMax);
         (_next, Longest, ExpectedRowCount) = (0, 0, null);
     }
 
@@ -60,6 +64,9 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     /// <summary>Adds a value, which is positional if the name is empty.</summary>
     internal void Add(ReadOnlyMemory<byte> name, SqlValue value)
     {
+        using HeapLimit.Reservation reservation = HeapLimit.ForStatement(
+            _values.Count == _values.Capacity ? 2L * BytesPerValue * _values.Count : 0
+        );
         _values.Add((name, value));
         Longest = Math.Max(Longest, value.Length);
     }

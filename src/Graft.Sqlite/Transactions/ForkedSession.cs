@@ -61,6 +61,11 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
         if (_next is { } next)
         {
             _isReusable = false;
+            if (_session is null)
+            {
+                MemoryScope.GrantConnection();
+            }
+
             _session ??= new WriterSession(fork.Open(), fork.Factory, replicatesEffects: fork is PageFork);
             _run ??= new TransactionRun(_session);
             _run.Begin(next.Head, next.Rights);

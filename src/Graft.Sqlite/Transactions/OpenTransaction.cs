@@ -368,7 +368,9 @@ internal sealed class OpenTransaction(
             {
                 _forked?.MarkBroken();
                 manager.Failed?.Invoke(exception);
-                SqlFailure conflict = Gone($" ({exception.Message})");
+                SqlFailure conflict = MemoryScope.IsShortage(exception)
+                    ? MemoryErrors.Transaction
+                    : Gone($" ({exception.Message})");
                 await CloseAsync(conflict);
                 throw TransactionRefusedException.Of(conflict);
             }

@@ -13,20 +13,19 @@ namespace Graft.Sqlite;
 /// <param name="newScratch">Creates spill storage for large results, or returns null if none is available.</param>
 /// <param name="time">The clock.</param>
 /// <param name="inline">Whether all work runs on the caller's thread, as in a simulation.</param>
+/// <param name="memory">The budget that calls are charged to; null if there is none.</param>
 internal sealed class TransactionManager(
     Func<ITransactionSource> database,
     SqliteWorker writer,
     AccountStore accounts,
     Func<ScratchBytes?> newScratch,
     TimeProvider time,
-    bool inline
+    bool inline,
+    SqliteMemory? memory = null
 ) : IAsyncDisposable
 {
     /// <summary>The maximum number of open transactions.</summary>
     internal const int OpenMax = 500;
-
-    // The limit on the recorded calls of all transactions, which are kept until they commit.
-    private const long RecordedBytesMax = 256 << 20;
 
     // The number of idle sessions kept for reuse. Each takes a few hundred KiB, including the fork. More are kept only
     // while they are reused constantly.
@@ -42,7 +41,7 @@ internal sealed class TransactionManager(
     private static readonly TimeSpan ResultLifetime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleLifetime = TimeSpan.FromSeconds(30);
 
-    private readonly TransactionMemory _memory = new(RecordedBytesMax);
+    private readonly TransactionMemory _memory = new(MemoryShares.Of(memory?.Shares.Total).Requests);
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, OpenTransaction> _open = [];
     private readonly List<ForkedSession> _idle = [];
@@ -67,7 +66,7 @@ internal sealed class TransactionManager(
     internal required Func<TimeSpan> TimeLimit { get; init; }
 
     /// <summary>The threads that run calls.</summary>
-    internal TransactionWorkers Workers { get; } = new(inline);
+    internal TransactionWorkers Workers { get; } = new(inline) { Memory = memory };
 
     /// <summary>Generates an unguessable id.</summary>
     internal ulong NewId() => NextRandom();

@@ -28,6 +28,9 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
         }
     }
 
+    /// <summary>The budget that the work is charged to; null if there is none.</summary>
+    internal SqliteMemory? Memory { get; init; }
+
     /// <summary>Runs work on the least busy thread.</summary>
     /// <param name="work">The work.</param>
     /// <param name="tryHere">
@@ -80,9 +83,15 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     private bool WithinShare(Func<bool> work)
     {
         TemporaryBudget.Current = _temporary;
+        using var scope = MemoryScope.Enter(Memory);
         try
         {
             return work();
+        }
+        catch (Exception exception)
+            when (exception is OutOfMemoryException || (exception is SqliteException && scope is { WasRefused: true }))
+        {
+            throw new SqliteException(ResultCode.NoMemory, "out of memory", exception);
         }
         finally
         {

@@ -216,7 +216,7 @@ internal sealed unsafe class IdSource : IDisposable
     private void SupplyId(nint context, int count, nint* values)
     {
         SqliteLibrary library = _session.Connection.Library;
-        string table = NameText.Of(new ReadOnlySpan<byte>(library.ValueText(values[0]), library.ValueBytes(values[0])));
+        string table = NameText.Of(library.BytesOf(values[0]));
         long id = IdRun.ChosenBySqlite;
         bool isOutdated = false;
         try
@@ -267,8 +267,7 @@ internal sealed unsafe class IdSource : IDisposable
             && count > 2
             && _session.Rules.ComparesInsertedColumns
             && Find(NameText.Fold(table)) is { } target
-            && target.ColumnList
-                != NameText.Of(new ReadOnlySpan<byte>(library.ValueText(values[2]), library.ValueBytes(values[2])));
+            && target.ColumnList != NameText.Of(library.BytesOf(values[2]));
     }
 
     // Lifts the value size limit for a lookup, which may read values longer than the statement's limit. Otherwise nodes

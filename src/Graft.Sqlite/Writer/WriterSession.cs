@@ -315,6 +315,7 @@ internal sealed class WriterSession : IDisposable
     /// <exception cref="SqliteException">A file operation has failed.</exception>
     internal void ThrowIfFileFailed()
     {
+        MemoryScope.ThrowIfRefused();
         if (Vfs.SawFailure)
         {
             throw new SqliteException(

@@ -207,6 +207,8 @@ public sealed partial class GraftNode
                 Advertised = options.Advertised,
                 ClientConnectionsMax = options.ClientConnectionsMax,
                 ReceivedBytesMax = options.ReceivedBytesMax,
+                CallBytesMax = options.CallBytesMax,
+                UnfinishedBytesMax = Math.Max(2L * WireLimits.BatchBytesMax, options.CallBytesMax / 2),
                 ElectionTimeout = options.ElectionTimeout,
                 CountWrites = () => runtime.LogFlushes,
 

@@ -281,6 +281,9 @@ public sealed class NodeOptions
     /// </summary>
     internal long ReceivedBytesMax { get; set; } = 256 << 20;
 
+    /// <summary>The limit on the bytes of the calls in progress, for clients and for nodes.</summary>
+    internal long CallBytesMax { get; set; } = 256 << 20;
+
     /// <summary>
     /// The maximum size of the entries that all groups together keep in memory, not counting those being written.
     /// </summary>

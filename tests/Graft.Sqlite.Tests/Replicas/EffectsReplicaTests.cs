@@ -195,6 +195,22 @@ public sealed class EffectsReplicaTests
         Assert.False(replica.Machine.IsDiscarded);
     }
 
+    [Theory]
+    [InlineData("CREATE TABLE g(a, b TEXT AS (a || 'x'))")]
+    [InlineData("CREATE VIRTUAL TABLE f USING fts5(a)")]
+    public async Task Damage_is_found_in_tables_whose_expressions_are_not_evaluatedAsync(string sql)
+    {
+        await using DrivenReplica replica = await CreateAsync();
+        await replica.WriteAsync(sql);
+        byte[] image = await replica.ImageAsync();
+        Assert.False(EffectsImageHeader.Read(image).IsDamaged);
+
+        image[^FixedSettings.PageSize] = 99;
+        await replica.RestoreAsync(Resealed(image), 100);
+
+        Assert.True(EffectsImageHeader.Read(await replica.ImageAsync()).IsDamaged);
+    }
+
     [Fact]
     public async Task A_schema_that_the_agreed_engine_cannot_parse_marks_the_image_as_damagedAsync()
     {

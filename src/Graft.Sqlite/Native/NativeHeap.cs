@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Graft.Server;
+namespace Graft.Sqlite;
 
 /// <summary>
 /// Tunes the C library's heap, from which SQLite allocates and which retains freed memory. Affects only glibc.

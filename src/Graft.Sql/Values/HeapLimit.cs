@@ -1,0 +1,78 @@
+#pragma warning disable MA0012 // Callers handle a refusal like any other failed allocation.
+
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Refuses a request's large buffers before the managed heap is full, so that allocations for consensus and for
+/// applying entries never fail. Thread-safe.
+/// </summary>
+/// <remarks>The heap is measured, so a buffer needs a reservation only until it has been allocated.</remarks>
+/// <param name="heapBytes">The size at which the runtime itself fails allocations.</param>
+/// <param name="measure">Returns the heap's size, after a garbage collection if the argument is true.</param>
+internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure)
+{
+    /// <summary>Buffers up to this size are never refused.</summary>
+    internal const int SmallBytesMax = 1 << 20;
+
+    private readonly Lock _gate = new();
+    private long _reserved;
+    private long _refusals;
+
+    /// <summary>The limit of a process that only runs a node; null in any other process.</summary>
+    internal static HeapLimit? OfProcess { get; set; }
+
+    /// <summary>The limit for the statement that this thread is running; null if the work must not fail.</summary>
+    [field: ThreadStatic]
+    internal static HeapLimit? OfThread { get; set; }
+
+    internal long Refusals => Interlocked.Read(ref _refusals);
+
+    /// <summary>Reserves memory in code that only serves clients.</summary>
+    /// <inheritdoc cref="Reserve" path="/exception"/>
+    internal static Reservation ForRequest(long bytes) =>
+        bytes > SmallBytesMax && OfProcess is { } limit ? limit.Reserve(bytes) : default;
+
+    /// <summary>Reserves memory in code that also applies committed entries.</summary>
+    /// <inheritdoc cref="Reserve" path="/exception"/>
+    internal static Reservation ForStatement(long bytes) =>
+        bytes > SmallBytesMax && OfThread is { } limit ? limit.Reserve(bytes) : default;
+
+    /// <summary>Allocates an uninitialized array, subject to <see cref="OfThread"/>.</summary>
+    /// <inheritdoc cref="Reserve" path="/exception"/>
+    internal static byte[] Allocate(int bytes)
+    {
+        using Reservation reservation = ForStatement(bytes);
+        return GC.AllocateUninitializedArray<byte>(bytes);
+    }
+
+    /// <summary>Reserves memory that the caller is about to allocate.</summary>
+    /// <exception cref="InsufficientMemoryException">The heap has no room, even after a collection.</exception>
+    internal Reservation Reserve(long bytes)
+    {
+        lock (_gate)
+        {
+            // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
+            long wanted = Interlocked.Read(ref _reserved) + bytes;
+            if (measure(false) + wanted > heapBytes / 100 * 75 && measure(true) + wanted > heapBytes / 100 * 70)
+            {
+                Interlocked.Increment(ref _refusals);
+                throw new InsufficientMemoryException($"The node's memory budget has no room for {bytes} more bytes.");
+            }
+
+            Interlocked.Add(ref _reserved, bytes);
+            return new Reservation(this, bytes);
+        }
+    }
+
+    /// <summary>Memory that is promised but may not be allocated yet.</summary>
+    internal readonly struct Reservation(HeapLimit? limit, long bytes) : IDisposable
+    {
+        public void Dispose()
+        {
+            if (limit is not null)
+            {
+                Interlocked.Add(ref limit._reserved, -bytes);
+            }
+        }
+    }
+}

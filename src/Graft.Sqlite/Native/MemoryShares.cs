@@ -1,0 +1,37 @@
+namespace Graft.Sqlite;
+
+/// <summary>Divides a node's memory budget among its uses (docs/internals/memory-budget.md).</summary>
+/// <param name="Total">The budget in bytes.</param>
+internal readonly record struct MemoryShares(long Total)
+{
+    /// <summary>The smallest budget in which a node works.</summary>
+    internal const long TotalMin = 512L << 20;
+
+    // Code, thread stacks, the runtime's own data, and memory that the C library retains.
+    private const long RuntimeBytes = 160L << 20;
+
+    private const long LargestRequestBytes = 96L << 20;
+
+    /// <summary>SQLite's allocations for all queries, transactions and uncommitted writes.</summary>
+    internal long Sqlite => (Total - RuntimeBytes) / 3;
+
+    /// <summary>The page cache of a reader, which is part of <see cref="Sqlite"/> and also limits each sort.</summary>
+    internal long ReaderCache => Part(256, mebibytesMax: 16);
+
+    /// <summary>The managed heap. The following shares are parts of it.</summary>
+    internal long Heap => 2 * Sqlite;
+
+    /// <summary>Each of HTTP request bodies, HTTP responses, and the statements of open transactions.</summary>
+    internal long Requests => Math.Max(LargestRequestBytes, Part(8, mebibytesMax: 256));
+
+    /// <summary>Each of the received Raft messages and the native protocol's calls.</summary>
+    internal long Messages => Part(16, mebibytesMax: 256);
+
+    /// <summary>Each of the log entries and the leader's uncommitted pages. The rest is kept on disk.</summary>
+    internal long Buffers => Part(32, mebibytesMax: 128);
+
+    /// <summary>Returns the shares of a budget. Without a budget, each share has its maximum.</summary>
+    internal static MemoryShares Of(long? total) => new(total ?? long.MaxValue);
+
+    private long Part(int divisor, long mebibytesMax) => Math.Min(Total / divisor, mebibytesMax << 20);
+}

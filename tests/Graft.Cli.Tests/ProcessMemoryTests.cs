@@ -1,0 +1,11 @@
+namespace Graft.Cli.Tests;
+
+public sealed class ProcessMemoryTests
+{
+    [Theory]
+    [InlineData(256, 512)]
+    [InlineData(1024, 1024)]
+    [InlineData(65_536, 65_536)]
+    public void The_default_budget_is_the_containers_limit_but_at_least_the_minimum(long limit, long mebibytes) =>
+        Assert.Equal(mebibytes << 20, ProcessMemory.DefaultFor((limit << 20) * 9 / 10));
+}
