@@ -110,7 +110,8 @@ internal sealed class Nodes : IAsyncDisposable
     /// <param name="only">
     /// The only node that can serve the request, or null if any can. A seed that hasn't responded yet may be that node.
     /// </param>
-    internal NodeChannel[] Candidates(NodeId? only = null)
+    /// <param name="prefersLeader">Whether the leader comes first, unless it is unreachable.</param>
+    internal NodeChannel[] Candidates(NodeId? only = null, bool prefersLeader = false)
     {
         lock (_gate)
         {
@@ -120,7 +121,8 @@ internal sealed class Nodes : IAsyncDisposable
                     .Values.Concat(_seeds)
                     .Where(line => line.IsUsable && (only is null || (line.Node ?? only) == only))
                     .OrderBy(line =>
-                        line == _lastGood ? 0
+                        prefersLeader && line == _leader && (line.IsOpen || !line.HasFailed) ? -1
+                        : line == _lastGood ? 0
                         : line.IsOpen ? 1
                         : line.HasFailed ? 3
                         : 2

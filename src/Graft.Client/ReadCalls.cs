@@ -44,7 +44,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         {
             while (!deadline.IsOver && !nodes.IsDisposed)
             {
-                foreach (NodeChannel line in nodes.Candidates(only))
+                foreach (NodeChannel line in nodes.Candidates(only, call.Consistency.PrefersLeader))
                 {
                     if (overdue?.IsRunningOn(line) == true || (last is not null && deadline.IsOver))
                     {

@@ -52,7 +52,7 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
             failure = result.FirstFailure;
             isCommitted = failure is null;
             CommitAnswer = isCommitted ? result : null;
-            return isCommitted ? index : throw TransactionRefusedException.Of(failure!);
+            return isCommitted ? index : throw TransactionRefusedException.Of(open.LockOutcome.Explain(failure!));
         }
         finally
         {

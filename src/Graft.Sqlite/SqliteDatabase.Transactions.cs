@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -36,11 +38,15 @@ public sealed partial class SqliteDatabase
     /// </summary>
     /// <remarks>The transaction sees everything that was committed on any node before this call.</remarks>
     /// <param name="options">The transaction's options; null for the defaults.</param>
-    /// <param name="timeout">How long to wait for this node's state to catch up. Zero means the default.</param>
+    /// <param name="timeout">
+    /// How long to wait for this node's state to catch up, and then for the write lock. Zero means the default timeout
+    /// for the former, and <see cref="SqlTransactionOptions.LifeMax"/> for the latter.
+    /// </param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="OverloadedException">
     /// The limit on open transactions or on waiting reads has been reached.
     /// </exception>
+    /// <exception cref="TransactionRefusedException">The wait for the write lock timed out.</exception>
     /// <exception cref="RejectedException">Some cluster members do not support interactive transactions.</exception>
     /// <exception cref="ReadFailedException">This node's state did not catch up in time.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
@@ -66,14 +72,29 @@ public sealed partial class SqliteDatabase
             throw rejection;
         }
 
-        open!.BeganAt = fresh.Applied;
+        try
+        {
+            // Wait for the lock outside the read, which has its own timeout.
+            open ??= await Machine.Transactions.BeginAsync(
+                timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options,
+                cancellation
+            );
+        }
+        catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
+        {
+            throw new QueryFailedException(failure);
+        }
+
+        open.BeganAt = LogIndex.Max(fresh.Applied, open.WriteLock?.Index ?? default);
         return new SqlTransaction(new LocalTransaction(this, open));
 
         async ValueTask AskAsync(CancellationToken token)
         {
             try
             {
-                open = await Machine.Transactions.BeginAsync(options);
+                open = Machine.Transactions.Locks(options)
+                    ? null
+                    : await Machine.Transactions.BeginAsync(options, token);
             }
             catch (RejectedException exception)
             {
@@ -97,8 +118,8 @@ public sealed partial class SqliteDatabase
             : null;
 
     /// <summary>
-    /// Runs a function in a transaction and commits it. On a conflict with concurrent writes, waits briefly and runs
-    /// the function again in a new transaction.
+    /// Runs a function in a transaction and commits it. On a conflict with concurrent writes, runs the function again
+    /// in a new transaction that takes the write lock, or after a short pause if the cluster's lock is off.
     /// </summary>
     /// <param name="work">
     /// The function to run. It may run several times, so avoid side effects outside the transaction. The function may
@@ -134,7 +155,11 @@ public sealed partial class SqliteDatabase
             }
             catch (TransactionConflictException) when (attempts < attemptsMax)
             {
-                await Machine.Time.PauseAsync(Machine.Transactions.PauseAfter(attempts), cancellation);
+                options = (options ?? new SqlTransactionOptions()) with { TakesWriteLock = true };
+                if (!Machine.Transactions.Locks(options))
+                {
+                    await Machine.Time.PauseAsync(Machine.Transactions.PauseAfter(attempts), cancellation);
+                }
             }
         }
     }

@@ -1,9 +1,10 @@
 using System.Text;
+using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
 /// <summary><content>Interactive transactions, which stay open between requests.</content></summary>
-public sealed partial class SqliteStateMachine
+public sealed partial class SqliteStateMachine : ILockingStateMachine
 {
     private const int ExaminedBytesMax = 64 * 1024;
 
@@ -42,6 +43,16 @@ public sealed partial class SqliteStateMachine
         ];
         return !tables.Contains(null) && tables.Any(each => each!.Exists(contested.Contains));
     }
+
+    void ILockingStateMachine.AttachLock(IWriteLock writeLock) => Transactions.WriteLock = writeLock;
+
+    LockUse ILockingStateMachine.LockUseOf(ReadOnlyMemory<byte> command) => LockUses.Of(command);
+
+    ValueTask<ReadOnlyMemory<byte>> ILockingStateMachine.QueryAsync(
+        ReadOnlyMemory<byte> query,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => AnswerAsync(query, deadline, cancellationToken);
 
     // Dispose the forks first so that the transactions' reads fail and shutdown does not wait for them.
     private async ValueTask EndTransactionsAsync()

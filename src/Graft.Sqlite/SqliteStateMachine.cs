@@ -310,12 +310,19 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         );
 
     /// <inheritdoc/>
-    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        AnswerAsync(query, Instant.Never, cancellation);
+
+    private async ValueTask<ReadOnlyMemory<byte>> AnswerAsync(
+        ReadOnlyMemory<byte> query,
+        Instant deadline,
+        CancellationToken cancellation
+    )
     {
         query = SqlQueryCodec.ReadFrom(query, out QueryPrincipal asker);
         if (SqlQueryCodec.ReadAs(query, out string? user) is var own && SqlQueryCodec.IsForTransaction(own.Span))
         {
-            return await Remote.HandleAsync(own[2..], asker, user, cancellation);
+            return await Remote.HandleAsync(own[2..], asker, user, deadline, cancellation);
         }
 
         if (ChangeQuery.Is(own.Span))

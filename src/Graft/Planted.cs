@@ -101,6 +101,9 @@ internal static partial class Planted
     internal const bool ReservationIgnoresWrite = Id == nameof(ReservationIgnoresWrite); // disk-space.md
     internal const bool PinsNeverRevoked = Id == nameof(PinsNeverRevoked); // disk-space.md
 
+    // The write lock.
+    internal const bool LockOutlivesTerm = Id == nameof(LockOutlivesTerm); // write-lock.md, W6
+
     // Members.
     internal const bool RemovalForgotten = Id == nameof(RemovalForgotten); // E11
     internal const bool RemovedAsksOldMembersOnly = Id == nameof(RemovedAsksOldMembersOnly); // E11

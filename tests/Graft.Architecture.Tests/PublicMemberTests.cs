@@ -7,7 +7,7 @@ namespace Graft.Architecture.Tests;
 public sealed class PublicMemberTests
 {
     // The only members of an inner project that applications use: the embedded database, its replication mode,
-    // its settings and row changes.
+    // its settings, transactions and row changes.
     private static readonly string[] EmbeddedApi =
     [
         "Graft.Sqlite.SqliteDatabase.",
@@ -18,6 +18,7 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.SqlRequest.TimeLimit.",
         "Graft.Sqlite.SqlTransactionOptions.",
         "Graft.Sqlite.RowChange",
+        "Graft.Sqlite.SqlTransactionOptions.",
         "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",
         "Graft.Sqlite.SqliteOptions.MemoryBytes.",

@@ -78,7 +78,7 @@ internal sealed class NodeLayer(
             : EffectsStart.UnderLoad;
         bool upgradesFromPrevious = seed >= PreviousRulesFrom && seed % 2 == 0;
         return seed % TransactionsEach == 0
-            ? SqliteSubject.Make(new OpenTransactions(), effects)
+            ? SqliteSubject.Make(new OpenTransactions { UsesLock = usesEffects }, effects)
             : SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
     }
 

@@ -45,6 +45,9 @@ public readonly record struct ReadConsistency
     /// <summary>Gets the only node that can serve the read, or null if any node can.</summary>
     public NodeId? Node { get; private init; }
 
+    /// <summary>Whether a client tries the leader first. Not sent to the node.</summary>
+    internal bool PrefersLeader { get; init; }
+
     /// <summary>
     /// A bounded-staleness read, which sees every write acknowledged more than <paramref name="age"/> before the read
     /// began, by this node's clock. A quorum is contacted only if this node last confirmed that its state was current

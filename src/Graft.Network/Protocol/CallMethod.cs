@@ -137,6 +137,12 @@ public static class CallMethod
     internal const ushort ListKnownGroups = 26;
 
     /// <summary>
+    /// Requests, renews or releases the leader's write lock. Request and response: see <c>LockCall</c>. Only members
+    /// may call this method.
+    /// </summary>
+    internal const ushort WriteLock = 29;
+
+    /// <summary>
     /// Gets the status of a node that has no data and is waiting for a cluster, or makes that node bootstrap a cluster.
     /// Request: <see cref="WaitingCall"/>. Response: <see cref="WaitingReply"/>. Only such a node serves this method,
     /// and the caller must connect with <see cref="WaitingCall.Expected"/> as the expected node.

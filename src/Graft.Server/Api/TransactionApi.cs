@@ -234,6 +234,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             Asker = exchange.Asker,
             IsReadOnly = parameters.Has("readonly"),
             TimeLimit = parameters.TimeLimit(),
+            TakesWriteLock = parameters.Has("lock"),
+            LockTimeout = exchange.Timeout,
 
             // A thread that serves inline has read an HTTP/1.1 request, so no other request is in progress on that
             // connection and the thread may be blocked.

@@ -180,6 +180,7 @@ internal static class Failures
             MembershipRefusedException => StatusCodes.Status409Conflict,
             SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } =>
                 StatusCodes.Status409Conflict,
+            TransactionRefusedException { IsLockTimeout: true } => StatusCodes.Status503ServiceUnavailable,
             TransactionRefusedException => StatusCodes.Status409Conflict,
             RejectedException { Reason: RejectReason.Unauthorized } => StatusCodes.Status403Forbidden,
             RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,

@@ -9,6 +9,10 @@ internal enum ExecutionEvent
     PartsApplied,
     PartsDiscarded,
     SnapshotWhileStaging,
+    CheckPassed,
+    CheckFailed,
+    HolderCommitted,
+    RemoteHolderCommitted,
 
     /// <summary>A pinned version was unchanged after later commits.</summary>
     OldVersionRead,

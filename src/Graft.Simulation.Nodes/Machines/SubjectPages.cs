@@ -12,4 +12,8 @@ internal sealed record SubjectPages(
     Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> Reference,
     Func<IStateMachine, ValueTask<UInt128>> ContentsOf,
     string Description
-);
+)
+{
+    /// <summary>Returns whether the result of a transaction's commit is a conflict.</summary>
+    internal Func<ReadOnlyMemory<byte>, bool> IsConflict { get; init; } = static _ => false;
+}

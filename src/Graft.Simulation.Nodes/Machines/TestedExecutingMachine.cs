@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Simulation.Disks;
 
 namespace Graft.Simulation.Nodes;
@@ -19,7 +20,7 @@ internal sealed class TestedExecutingMachine(
     ListMachine list,
     IExecutingStateMachine machine,
     Action<ExecutionEvent, string> report
-) : TestedDiskMachine(subject, history, node, list, machine), IExecutingStateMachine
+) : TestedDiskMachine(subject, history, node, list, machine), IExecutingStateMachine, ILockingStateMachine
 {
     // A version stays pinned for this many commands, and then none does for as long, so that the store can catch up.
     private const int PinnedCommands = 20;
@@ -37,6 +38,25 @@ internal sealed class TestedExecutingMachine(
 
     internal bool IsStaging { get; private set; }
 
+    private ILockingStateMachine Locking => (ILockingStateMachine)_machine;
+
+    private WriteLockOracle Oracle => field ??= new WriteLockOracle(Subject, History, Node, Report);
+
+    public void AttachLock(IWriteLock writeLock) => Locking.AttachLock(Oracle.Lock = writeLock);
+
+    public LockUse LockUseOf(ReadOnlyMemory<byte> command)
+    {
+        LockUse use = Locking.LockUseOf(Subject.CommandIn(command));
+        Oracle.OnAdmitted(ListMachine.NameOf(command.Span), use);
+        return use;
+    }
+
+    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => Subject.Join(List.Describe(Committed), await Locking.QueryAsync(query, deadline, cancellationToken));
+
     // The alarm goes to the simulation, which knows the faults that it has injected.
     public void Attach(Action<string> alarm, Action<Exception> halt) => _machine.Attach(OnAlarm, halt);
 
@@ -50,7 +70,7 @@ internal sealed class TestedExecutingMachine(
     public async ValueTask<ICommandExecutor> OpenExecutorAsync(ExecutionId last, int partBytesMax)
     {
         ICommandExecutor executor = await _machine.OpenExecutorAsync(last, partBytesMax);
-        return _executor = new TestedExecutor(executor, List, Subject.Executions, Report);
+        return _executor = new TestedExecutor(executor, List, Subject.Executions, Report) { Oracle = Oracle };
     }
 
     public async ValueTask StagePartAsync(int number, ReadOnlyMemory<byte> part)
@@ -84,6 +104,7 @@ internal sealed class TestedExecutingMachine(
                 + $"{executed.Position} after '{executed.Previous}' ({executed.At}), but {Node} applies it at position "
                 + $"{List.Length} after '{List.LastCommand}' ({effects.At})"
         );
+        Oracle.OnApplied(effects.Id);
         List.Append(executed.Name, effects.At);
         Subject.RecordExecuted(History, Node, executed, effects.At);
         bool mustCommit = await _machine.ApplyEffectsAsync(

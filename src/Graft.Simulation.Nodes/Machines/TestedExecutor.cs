@@ -15,10 +15,12 @@ internal sealed class TestedExecutor(
     ListMachine list,
     Dictionary<ExecutionId, ExecutedCommand> executions,
     Action<ExecutionEvent> report
-) : ICommandExecutor
+) : ICommandExecutor, ICheckingExecutor
 {
     private int _length = list.Length;
     private string _previous = list.LastCommand;
+
+    internal required WriteLockOracle Oracle { private get; init; }
 
     // On a real node, other work runs while the executor's thread wakes up.
     public async Task RunAsync(Action work)
@@ -38,6 +40,13 @@ internal sealed class TestedExecutor(
     public Execution ReportBug(ExecutionId id, ReadOnlyMemory<byte> command, string message) =>
         Record(id, command, default, executor.ReportBug(id, Subject.CommandIn(command), message), isRefused: false);
 
+    public bool Check(ReadOnlyMemory<byte> command)
+    {
+        bool hasPassed = ((ICheckingExecutor)executor).Check(command);
+        Oracle.OnChecked(hasPassed, _length, _previous);
+        return hasPassed;
+    }
+
     public void Stop() => executor.Stop();
 
     public ValueTask DisposeAsync() => executor.DisposeAsync();
@@ -53,6 +62,7 @@ internal sealed class TestedExecutor(
         string name = ListMachine.NameOf(named.Span);
         byte[] command = Subject.CommandIn(named).ToArray();
         executions.Add(id, new ExecutedCommand(name, command, at, _length, _previous, execution.Result, isRefused));
+        Oracle.OnExecuted(id, name, _length, _previous, execution.Result);
         (_length, _previous) = (_length + 1, name);
         if (execution.Parts is not null)
         {

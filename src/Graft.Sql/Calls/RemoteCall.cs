@@ -18,9 +18,11 @@ internal readonly record struct RemoteCall(
 {
     private const byte ReadOnly = 1;
     private const byte ForeignKeysOff = 2;
+    private const byte TakesWriteLock = 4;
     private const byte Refused = 1;
     private const byte OnlyRead = 2;
     private const byte RolledBack = 3;
+    private const int LockOutcomeShift = 4;
 
     // The largest value that fits in a TimeSpan.
     private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
@@ -69,7 +71,13 @@ internal readonly record struct RemoteCall(
     internal static byte[] EncodeOptions(SqlTransactionOptions options, ReadOnlySpan<byte> first = default)
     {
         using var writer = new SqlByteWriter();
-        writer.Write((byte)((options.IsReadOnly ? ReadOnly : 0) | (options.ForeignKeysOff ? ForeignKeysOff : 0)));
+        writer.Write(
+            (byte)(
+                (options.IsReadOnly ? ReadOnly : 0)
+                | (options.ForeignKeysOff ? ForeignKeysOff : 0)
+                | (options.TakesWriteLock ? TakesWriteLock : 0)
+            )
+        );
         writer.WriteNumber(WriteAllowance.Encode(options.StepBudget, options.TimeLimit));
         writer.WriteNumber(Math.Max(0, (long)options.IdleMax.TotalMilliseconds));
         writer.WriteNumber(Math.Max(0, (long)options.LifeMax.TotalMilliseconds));
@@ -88,6 +96,7 @@ internal readonly record struct RemoteCall(
         {
             IsReadOnly = (flags & ReadOnly) != 0,
             ForeignKeysOff = (flags & ForeignKeysOff) != 0,
+            TakesWriteLock = (flags & TakesWriteLock) != 0,
             StepBudget = reader.ReadNumber("a step budget", 0, long.MaxValue),
             IdleMax = TimeSpan.FromMilliseconds(reader.ReadNumber("an idle timeout", 0, MillisecondsMax), 0),
             LifeMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a maximum lifetime", 0, MillisecondsMax), 0),
@@ -113,6 +122,14 @@ internal readonly record struct RemoteCall(
 
     /// <summary>Whether a response reports that a statement has rolled back the transaction.</summary>
     internal static bool IsRolledBack(ReadOnlyMemory<byte> answer) => answer.Span is [RolledBack, ..];
+
+    /// <summary>Encodes the response to <see cref="RemoteCallKind.Prepare"/>.</summary>
+    internal static byte[] EncodePrepared(ReadOnlySpan<byte> command, LockOutcome outcome) =>
+        [(byte)((int)outcome << LockOutcomeShift), .. command];
+
+    /// <summary>Reads the outcome from the result of <see cref="EncodePrepared"/>.</summary>
+    internal static LockOutcome LockOutcomeOf(ReadOnlyMemory<byte> answer) =>
+        answer.Span is [var status, ..] ? (LockOutcome)(status >> LockOutcomeShift) : default;
 
     /// <summary>Whether a response reports that the transaction has written nothing so far.</summary>
     internal static bool HasOnlyRead(ReadOnlyMemory<byte> answer) => answer.Span is [OnlyRead, ..];

@@ -16,6 +16,7 @@ internal sealed class RemoteTransaction : ITransactionHost
     private NodeId _node;
     private long _number;
     private bool _hasOnlyRead;
+    private LockOutcome _lockOutcome;
 
     private RemoteTransaction(
         Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
@@ -164,7 +165,18 @@ internal sealed class RemoteTransaction : ITransactionHost
             return null;
         }
 
-        WriteResult written = await WriteAsync(command, cancellation);
+        WriteResult written;
+        try
+        {
+            written = await WriteAsync(command, cancellation);
+        }
+        catch (RejectedException)
+        {
+            // The commit may not have reached the leader's queue, where it would have released the write lock.
+            _ = ReportOutcomeAsync(RolledBack());
+            throw;
+        }
+
         SqlAnswer answer = SqlAnswerCodec.Decode(written.Answer);
         SqlFailure? failure = answer.FirstFailure;
         CommitAnswer = failure is null ? answer : null;
@@ -174,7 +186,7 @@ internal sealed class RemoteTransaction : ITransactionHost
         _ = ReportOutcomeAsync(
             failure is null ? RemoteCall.EncodeAnswer([]) : RemoteCall.EncodeRefusal(failure, isOpen: false)
         );
-        return failure is null ? written.Index : throw TransactionRefusedException.Of(failure);
+        return failure is null ? written.Index : throw TransactionRefusedException.Of(_lockOutcome.Explain(failure));
     }
 
     public async ValueTask RollbackAsync()
@@ -194,8 +206,17 @@ internal sealed class RemoteTransaction : ITransactionHost
     )
     {
         var call = new RemoteCall(RemoteCallKind.Begin, 0, 0, 0, RemoteCall.EncodeOptions(_options, statements.Span));
-        QueryResult begun = await _query(call.Encode(), ReadConsistency.Linearizable, cancellation);
-        ReadOnlyMemory<byte> answer = RemoteCall.ReadAnswer(begun.Answer, out SqlFailure? failure, out _);
+        ReadConsistency level = ReadConsistency.Linearizable with
+        {
+            PrefersLeader = _options.TakesWriteLock && !_options.IsReadOnly,
+        };
+        QueryResult begun = await _query(call.Encode(), level, cancellation);
+        ReadOnlyMemory<byte> answer = RemoteCall.ReadAnswer(begun.Answer, out SqlFailure? failure, out bool isOpen);
+        if (failure is not null && isOpen)
+        {
+            throw new TransactionRefusedException(failure) { IsLockTimeout = true };
+        }
+
         if (failure is not null)
         {
             (IsOpen, WhyBroken) = (false, failure);
@@ -297,6 +318,7 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
 
         ReadStatus(result.Answer);
+        _lockOutcome = RemoteCall.LockOutcomeOf(result.Answer);
         ReadOnlyMemory<byte> answer = RemoteCall.ReadAnswer(result.Answer, out SqlFailure? failure, out bool isOpen);
         if (failure is null)
         {

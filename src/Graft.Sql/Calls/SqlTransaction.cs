@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// An interactive transaction, which stays open across requests. Statements see a snapshot of the database from the
-/// start of the transaction, plus the transaction's own changes, which become visible to others at commit. The
-/// transaction uses optimistic concurrency control, so it never blocks other clients.
+/// start of the transaction, plus the transaction's own changes, which become visible to others at commit. Unless
+/// <see cref="SqlTransactionOptions.TakesWriteLock"/> is set, the transaction is optimistic and never blocks others.
 /// </summary>
 /// <remarks>
 /// The transaction runs on a private copy of the database on one node. <see cref="CommitAsync"/> reruns the statements

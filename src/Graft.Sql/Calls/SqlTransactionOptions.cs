@@ -66,6 +66,9 @@ public sealed record SqlTransactionOptions
     /// </remarks>
     public bool TakesWriteLock { get; init; }
 
+    /// <summary>The longest wait for the write lock. Zero means <see cref="LifeMax"/>.</summary>
+    internal TimeSpan LockTimeout { get; init; }
+
     /// <summary>
     /// Whether a remote client submits the commit with its own credentials, so that the command doesn't name the
     /// account.

@@ -17,6 +17,9 @@ public class TransactionRefusedException : RejectedException
     /// <summary>The reason, as a SQLite error.</summary>
     public SqlFailure Failure { get; }
 
+    /// <summary>Whether the wait for the write lock timed out. The transaction can try to begin again.</summary>
+    internal bool IsLockTimeout { get; init; }
+
     /// <summary>The error for using a transaction that was already committed or rolled back.</summary>
     internal static SqlFailure Ended { get; } =
         new(SqlFailure.OfRequest, ResultCode.Error, "the transaction has ended");

@@ -58,6 +58,12 @@ internal sealed partial class BatchTransaction(
     /// </summary>
     internal string? VacuumTarget { get; set; }
 
+    /// <inheritdoc cref="OpenCalls.IsCheck"/>
+    internal bool IsCheck
+    {
+        set => _executor.IsCheck = value;
+    }
+
     private SqlCommandKind LastKind => session.Rules.LastCommand;
 
     public void Dispose() => _executor.Dispose();

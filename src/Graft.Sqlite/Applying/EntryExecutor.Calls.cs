@@ -27,6 +27,13 @@ internal sealed partial class EntryExecutor
         set => _calls.Pieces = value;
     }
 
+    /// <inheritdoc cref="OpenCalls.IsCheck"/>
+    internal bool IsCheck
+    {
+        get => _calls.IsCheck;
+        set => _calls.IsCheck = value;
+    }
+
     /// <summary>The value level (see <see cref="EntryMeter"/>) that the call needs.</summary>
     internal int Level => _level;
 
@@ -81,6 +88,7 @@ internal sealed partial class EntryExecutor
         };
         Begin(new AppliedAt(default, head.Time, head.Seed), _calls.Skipped, isReplay: !IsForked);
         (_calls.AreOpen, _inTransaction, _authorizer.IsInteractive, _calls.Ids) = (true, true, true, head.Ids);
+        _calls.OnStatement = head.OnStatement;
         session.Hooks.Ids?.BeginTransaction();
         _foreignKeys.MayBeBroken &= isAgain;
         _modes.SavesFrom = isAgain ? _modes.SavesFrom : int.MaxValue;

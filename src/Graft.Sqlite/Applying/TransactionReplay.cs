@@ -69,6 +69,8 @@ internal sealed class TransactionReplay(EntryExecutor executor, IRowIdListener? 
                 return new EntryEnd(null, executor.EndLost(ResultCode.BusySnapshot, conflict));
             case CallEnd.Refused when !isConflict:
                 return new EntryEnd(executor.TakeRefusal(), null);
+            case CallEnd.Done when executor.IsCheck && !isConflict && !Planted.DirtyReadAfterCheck:
+                return new EntryEnd(executor.UndoCalls(ResultCode.Done, ""), null);
             default:
                 return new EntryEnd(
                     isConflict ? executor.UndoCalls(ResultCode.BusySnapshot, conflict) : executor.KeepCalls(),

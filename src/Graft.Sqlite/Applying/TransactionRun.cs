@@ -12,6 +12,11 @@ namespace Graft.Sqlite;
 /// </param>
 internal sealed class TransactionRun(WriterSession session) : IDisposable
 {
+    // Each check replays all calls so far on the leader's executor, so only small transactions are checked.
+    private const int CheckedCallsMax = 8;
+    private const long CheckedStepsMax = 100_000;
+    private const long CheckedBytesMax = 256 << 10;
+
     private readonly EntryExecutor _executor = new(session) { IsForked = true };
     private readonly List<TransactionCall> _calls = [];
     private readonly CompileCostPrecheck? _costPrecheck = session.Rules.ReadsAsSqlite
@@ -174,6 +179,50 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// <see cref="WhyNotCommit"/>.
     /// </summary>
     internal byte[] LocalResult() => _executor.CommitResult();
+
+    /// <summary>Returns the calls that have been recorded.</summary>
+    internal TransactionCall[] CopyCalls() => [.. _calls];
+
+    /// <summary>Encodes a commit of the calls so far, for <see cref="ICheckingExecutor.Check"/>.</summary>
+    /// <param name="user">The user whose permissions apply, or null for full access.</param>
+    /// <returns>Null if the last call failed, or if the transaction is too large to check.</returns>
+    internal byte[]? CheckCommand(string? user) =>
+        IsOpen
+        && !_executor.HasFailed
+        && _calls.Count <= CheckedCallsMax
+        && StepsTaken <= CheckedStepsMax
+        && CommandBytes <= CheckedBytesMax
+            ? TransactionCodec.Encode(
+                _head with
+                {
+                    User = user,
+                    TimeLimit = default,
+                    StepBudget = Math.Min(_head.StepBudget, 2 * CheckedStepsMax),
+                },
+                _calls
+            )
+            : null;
+
+    /// <summary>Repeats the calls that the transaction made on an older copy. Call before any other call.</summary>
+    /// <returns>The conflict, if a result differs. The transaction has then been rolled back.</returns>
+    /// <exception cref="SqliteException">The copy can no longer be read. The transaction is lost.</exception>
+    internal SqlFailure? Replay(TransactionCall[] calls)
+    {
+        _executor.UndoCalls(ResultCode.Abort, "");
+        _calls.AddRange(calls);
+        CommandBytes = calls.Sum(static call => (long)call.Body.Length + call.RecordedResults.Length);
+        if (RecordedCalls.Run(_executor, _head, _calls, isAgain: false, out int at) == CallEnd.Done)
+        {
+            return null;
+        }
+
+        RollBack();
+        return new SqlFailure(
+            SqlFailure.OfRequest,
+            ResultCode.BusySnapshot,
+            session.Errors.ResultConflict(at, calls.Length)
+        );
+    }
 
     /// <summary>Rolls back the transaction so that another can begin.</summary>
     internal void RollBack()

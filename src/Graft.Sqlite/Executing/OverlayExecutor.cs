@@ -67,6 +67,33 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         }
     }
 
+    protected override bool RunCheck(ReadOnlyMemory<byte> command)
+    {
+        SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body);
+        var at = new AppliedAt(default, TransactionCodec.ReadHead(body).Time, Seed: 0);
+        ExecutorConnection connection = Connect();
+        (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
+        StatementTimes? times = session.Hooks.Times;
+        (batch.IsCheck, session.Hooks.Times) = (true, null);
+        byte[] result = connection.Apply(command, at);
+        (batch.IsCheck, session.Hooks.Times) = (false, times);
+        session.Limits.End();
+
+        // The calls have been rolled back as after a conflict, so this commits nothing.
+        StoreChanges(session, default, at);
+        batch.Commit(static _ => { });
+        session.Hooks.Leave();
+        session.ThrowIfFileFailed();
+        DiscardIfRolledBack(command, result);
+        _deltas.RowIds.Clear();
+        if ((_pages.Overlay.IsModified && !Planted.DirtyReadAfterCheck) || session.Temporary.IsUsed)
+        {
+            Discard();
+        }
+
+        return SqlAnswerCodec.FindFailure(result) is { Code: ResultCode.Done };
+    }
+
     protected override Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure)
     {
         // An account with limited access only receives results that are tagged with its name.
@@ -119,12 +146,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
 
     private Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
     {
-        if (_connection is not { } connection)
-        {
-            connection = _connection = Open(_pages.Overlay);
-            connection.CaptureChanges(_scratch);
-        }
-
+        ExecutorConnection connection = Connect();
         (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
         long schemaNumber = session.SchemaNumber;
         List<(byte[], string?)>? rowIdRanges = null;
@@ -235,6 +257,17 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         {
             return false;
         }
+    }
+
+    private ExecutorConnection Connect()
+    {
+        if (_connection is null)
+        {
+            _connection = Open(_pages.Overlay);
+            _connection.CaptureChanges(_scratch);
+        }
+
+        return _connection;
     }
 
     private ExecutorConnection Open(IPageFile file)

@@ -8,7 +8,7 @@ namespace Graft.Sqlite;
 /// What the leader's executors have in common: the thread, the stop flag, the parts of large effects, and the meaning
 /// of each kind of failure (docs/internals/sqlite-effects.md).
 /// </summary>
-internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
+internal abstract class SqlExecutor : ICommandExecutor, ICheckingExecutor, IEffectsParts
 {
     private readonly SqliteWorker _worker;
     private IEffectsParts? _parts;
@@ -75,6 +75,22 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
 
     public void Stop() => Files.Stop.Set();
 
+    public bool Check(ReadOnlyMemory<byte> command)
+    {
+        ThrowIfUnusable();
+        Prepare();
+        Files.ForgetFailures();
+        try
+        {
+            return RunCheck(command);
+        }
+        catch
+        {
+            Discard();
+            throw;
+        }
+    }
+
     int IEffectsParts.Read(Span<byte> part)
     {
         ThrowIfStopped();
@@ -127,6 +143,9 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
 
     /// <summary>Executes a command. If this throws, <see cref="Discard"/> follows.</summary>
     protected abstract Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at);
+
+    /// <summary>Implements <see cref="Check"/>. If this throws, <see cref="Discard"/> follows.</summary>
+    protected virtual bool RunCheck(ReadOnlyMemory<byte> command) => false;
 
     /// <summary>Produces an execution that has an error result and no effects.</summary>
     protected abstract Execution Fail(ExecutionId id, ReadOnlyMemory<byte> command, SqlFailure failure);

@@ -53,6 +53,7 @@ internal sealed class ReplicaServices
             Failed = Suspect,
             Activity = Queries.Activity,
             TimeLimit = () => ClusterSettings?[ClusterSetting.WriteTimeLimit] ?? TimeSpan.Zero,
+            LockLimit = () => ClusterSettings?[ClusterSetting.WriteLock] ?? TimeSpan.Zero,
         };
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
     }

@@ -13,6 +13,9 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     private bool _isReusable = true;
     private volatile bool _isAbandoned;
 
+    /// <summary>The arguments of the last <see cref="Begin"/>.</summary>
+    internal (TransactionHead Head, StatementRights? Rights) Settings { get; private set; }
+
     /// <summary>The timestamp at which the session became idle.</summary>
     internal long IdleSince { get; set; }
 
@@ -35,6 +38,9 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     internal bool CanRenew =>
         _isReusable && !_isAbandoned && fork.CanRenew && !IsActive && _session is not { Temporary.IsUsed: true };
 
+    /// <inheritdoc cref="TransactionRun.CopyCalls"/>
+    internal TransactionCall[] CopyCalls() => IsActive ? _run!.CopyCalls() : [];
+
     /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
     internal void Suspend() => fork.Suspend();
 
@@ -50,7 +56,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     internal bool TryRenew(ITransactionSource database) => CanRenew && database.TryRenew(fork);
 
     /// <summary>Sets up the next transaction, which starts in SQLite only at the first call.</summary>
-    internal void Begin(in TransactionHead head, StatementRights? rights) => _next = (head, rights);
+    internal void Begin(in TransactionHead head, StatementRights? rights) => _next = Settings = (head, rights);
 
     /// <summary>
     /// Returns the transaction, starting it if necessary. Call on the thread that runs the transaction's calls.

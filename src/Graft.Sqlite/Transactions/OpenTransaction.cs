@@ -25,7 +25,7 @@ internal sealed class OpenTransaction(
     // Serializes the calls. Initially held, and released once the transaction has begun.
     private readonly SemaphoreSlim _callLock = new(0, 1);
     private readonly List<string> _texts = [];
-    private readonly long _began = time.GetTimestamp();
+    private long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
     private readonly Lock _fork = new();
     private ForkedSession? _forked;
@@ -55,6 +55,22 @@ internal sealed class OpenTransaction(
 
     internal SqlTransactionOptions Options { get; } = options;
 
+    /// <summary>The transaction's use of the write lock; null for an optimistic transaction.</summary>
+    internal TransactionLock? WriteLock { get; init; }
+
+    internal LockOutcome LockOutcome =>
+        WriteLock?.State switch
+        {
+            null => Options.TakesWriteLock ? LockOutcome.Off : LockOutcome.NotRequested,
+            WriteLockState.Yielded => LockOutcome.Yielded,
+            WriteLockState.Lost => LockOutcome.Lost,
+            _ => LockOutcome.Held,
+        };
+
+    /// <summary>The maximum lifetime, which doesn't include the wait for the write lock.</summary>
+    internal TimeSpan Lifetime =>
+        Options.LifeMax < SqlTransactionOptions.LifeCeiling ? Options.LifeMax : SqlTransactionOptions.LifeCeiling;
+
     /// <summary>The user's account at the start of the transaction.</summary>
     internal Account? Account { get; set; }
 
@@ -77,18 +93,15 @@ internal sealed class OpenTransaction(
     internal TimeSpan IdleFor =>
         Volatile.Read(ref _users) > 0 ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _lastUsed));
 
-    /// <summary>Whether the transaction's fork is lost.</summary>
-    internal bool IsLost => Volatile.Read(ref _forked) is { IsLost: true };
+    /// <summary>Whether the transaction's fork is lost, and won't be replaced.</summary>
+    internal bool IsLost => Volatile.Read(ref _forked) is { IsLost: true } && WriteLock is not { IsBehind: true };
 
     /// <summary>The reason the transaction has expired; null if no time limit has been reached.</summary>
     internal string? WhyExpired
     {
         get
         {
-            TimeSpan lifetime =
-                Options.LifeMax < SqlTransactionOptions.LifeCeiling
-                    ? Options.LifeMax
-                    : SqlTransactionOptions.LifeCeiling;
+            TimeSpan lifetime = WriteLock is { State: WriteLockState.Waiting } ? TimeSpan.MaxValue : Lifetime;
             return Age >= lifetime
                     ? string.Create(
                         CultureInfo.InvariantCulture,
@@ -124,7 +137,9 @@ internal sealed class OpenTransaction(
     /// <summary>Begins the transaction. <see cref="Admit"/> must be called next.</summary>
     internal void Begin(ForkedSession forked, in TransactionHead head, StatementRights? rights)
     {
-        forked.Begin(head, rights);
+        forked.Begin(WriteLock is null ? head : head with { OnStatement = WriteLock.Excused.SetRunning }, rights);
+        WriteLock?.Excused.SetRunning(false);
+        _began = WriteLock is null ? _began : time.GetTimestamp();
         _ids = head.Ids;
         Volatile.Write(ref _forked, forked);
     }
@@ -183,6 +198,7 @@ internal sealed class OpenTransaction(
     )
     {
         byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
+        await using CancellationTokenRegistration watch = WriteLock?.WatchClient(cancellation) ?? default;
         return await SerializeAsync(
             async forked =>
             {
@@ -200,11 +216,15 @@ internal sealed class OpenTransaction(
 
                 _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
                 ReadOnlyMemory<byte> result = default;
-                await manager.Workers.RunAsync(
-                    () => result = _running!.Run(call, () => forked.Run().Call(call, chunks)),
-                    chunks is null
-                        ? TryHere(forked, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
-                        : null
+                forked = await RunOnCurrentDataAsync(
+                    fork =>
+                        manager.Workers.RunAsync(
+                            () => result = _running!.Run(call, () => fork.Run().Call(call, chunks)),
+                            chunks is null
+                                ? TryHere(fork, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
+                                : null
+                        ),
+                    fork => WriteLock!.CheckAsync(fork.Run().CheckCommand(Options.User))
                 );
                 if (!forked.IsActive)
                 {
@@ -249,9 +269,14 @@ internal sealed class OpenTransaction(
                 SqlFailure? reason = null;
                 if (forked.NeedsCommit)
                 {
-                    await manager.Workers.RunAsync(
-                        () => Prepare(forked.Run()),
-                        TryHere(forked, run => run.EndsShallow && Prepare(run))
+                    // The check of the last call included the commit.
+                    forked = await RunOnCurrentDataAsync(
+                        fork =>
+                            manager.Workers.RunAsync(
+                                () => Prepare(fork.Run()),
+                                TryHere(fork, run => run.EndsShallow && Prepare(run))
+                            ),
+                        _ => Task.FromResult(reason is null)
                     );
                 }
 
@@ -271,7 +296,7 @@ internal sealed class OpenTransaction(
                     if (reason is null)
                     {
                         command = run.HasWritten ? run.Command() : run.LocalResult();
-                        forked.RollBack();
+                        _forked!.RollBack();
                     }
 
                     return true;
@@ -284,6 +309,7 @@ internal sealed class OpenTransaction(
     /// <param name="reason">The error that later calls receive; null if the user requested the rollback.</param>
     internal async ValueTask EndAsync(SqlFailure? reason = null)
     {
+        WriteLock?.Release();
         Task lockTask = _callLock.WaitAsync(CancellationToken.None);
         if (reason is not null && !lockTask.IsCompleted)
         {
@@ -327,6 +353,7 @@ internal sealed class OpenTransaction(
     /// <param name="isCommitted">Whether the transaction was committed.</param>
     internal void Settle(SqlFailure? failure, bool isCommitted = false)
     {
+        WriteLock?.Release();
         Interlocked.Exchange(ref _ids, null)?.Dispose();
         _work?.End();
         manager.Remove(this);
@@ -338,6 +365,91 @@ internal sealed class OpenTransaction(
         if (failure is { Code: ResultCode.BusySnapshot })
         {
             manager.RecordConflict(ConflictTable.Find(failure.Message, _texts));
+        }
+    }
+
+    // Runs a step of the transaction, and returns the fork on which it ran. The holder of the write lock may have a
+    // fork that lacks writes in flight. Unless the result is valid despite those, the step runs again after them.
+    private async ValueTask<ForkedSession> RunOnCurrentDataAsync(
+        Func<ForkedSession, Task> run,
+        Func<ForkedSession, Task<bool>> isValid
+    )
+    {
+        ForkedSession forked = _forked!;
+        if (WriteLock is { IsBehind: true } writeLock)
+        {
+            TransactionCall[] earlier = forked.CopyCalls();
+            (long began, TimeSpan excused) = (time.GetTimestamp(), writeLock.Excused.Total);
+            bool hasRun = !writeLock.CanCatchUp;
+            try
+            {
+                await (hasRun ? run(forked) : Task.CompletedTask);
+                if (hasRun && await isValid(forked))
+                {
+                    return forked;
+                }
+            }
+            catch (SqliteException) when (forked.IsLost)
+            {
+                // One of the earlier writes has replaced the database.
+                forked.MarkBroken();
+                if (!await writeLock.CatchUpAsync())
+                {
+                    throw;
+                }
+            }
+
+            if (!writeLock.IsBehind || await writeLock.CatchUpAsync())
+            {
+                forked = await ReplayOnNewForkAsync(earlier);
+                writeLock.Excused.SetRunning(false);
+                writeLock.Excused.RaiseTo(excused + time.GetElapsedTime(began));
+            }
+            else if (hasRun)
+            {
+                return forked;
+            }
+        }
+
+        // Waiting for a thread is excused too. The stopwatch stops at the first statement that only reads.
+        WriteLock?.Excused.SetRunning(true);
+        await run(forked);
+        return forked;
+    }
+
+    private async ValueTask<ForkedSession> ReplayOnNewForkAsync(TransactionCall[] calls)
+    {
+        SqlFailure? failure = null;
+        try
+        {
+            ForkedSession forked = await manager.ForkAgainAsync(TakeFork()!);
+            Volatile.Write(ref _forked, forked);
+            BeganAt = LogIndex.Max(BeganAt, WriteLock!.Index);
+            if (calls.Length > 0)
+            {
+                await manager.Workers.RunAsync(() => failure = forked.Run().Replay(calls));
+            }
+
+            if (failure is null)
+            {
+                return forked;
+            }
+        }
+        catch (Exception exception) when (exception is TransactionRefusedException or InvalidOperationException)
+        {
+            failure = Gone($" ({exception.Message})");
+        }
+
+        await CloseAsync(failure);
+        throw TransactionRefusedException.Of(failure);
+    }
+
+    // From here on, another transaction may reuse the fork.
+    private ForkedSession? TakeFork()
+    {
+        lock (_fork)
+        {
+            return Interlocked.Exchange(ref _forked, null);
         }
     }
 
@@ -376,6 +488,7 @@ internal sealed class OpenTransaction(
             }
             finally
             {
+                WriteLock?.Excused.SetRunning(false);
                 _callLock.Release();
             }
         }
@@ -396,14 +509,7 @@ internal sealed class OpenTransaction(
         reason = _work?.End() ?? reason;
         Volatile.Write(ref _endReason, reason);
         manager.Forget(ref _bytes, Options.Asker);
-        ForkedSession? forked;
-        lock (_fork)
-        {
-            // From here on, another transaction may reuse the fork.
-            (forked, _forked) = (_forked, null);
-        }
-
-        if (forked is not null)
+        if (TakeFork() is { } forked)
         {
             await manager.TakeBackAsync(forked);
         }

@@ -13,6 +13,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 {
     private const int AnswerBytesMax = 16 << 20;
 
+    // The wait for the write lock ends before the call does, so that the client receives the error.
+    private const double LockWaitShare = 0.9;
+
     /// <summary>The transactions that are open on this node.</summary>
     internal TransactionManager Transactions => manager;
 
@@ -36,6 +39,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
     /// <param name="query">The query body, without the query kind.</param>
     /// <param name="asker">The requesting principal.</param>
     /// <param name="user">The account whose permissions apply; null if unrestricted.</param>
+    /// <param name="deadline">The time at which the client stops waiting.</param>
     /// <param name="cancellation">
     /// Cancels a read, or a transaction whose id the client does not know yet. Other calls are not canceled, because
     /// they may be retried and must return the same result.
@@ -47,6 +51,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         ReadOnlyMemory<byte> query,
         QueryPrincipal asker,
         string? user,
+        Instant deadline,
         CancellationToken cancellation
     )
     {
@@ -59,6 +64,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 {
                     User = user,
                     Asker = (asker.User, asker.Place),
+                    LockTimeout = manager.WriteLock is { } writeLock
+                        ? WaitTime.Clamp(deadline - writeLock.Now) * LockWaitShare
+                        : default,
                 },
                 first.IsEmpty ? null : StatementsOf(first),
                 asker,
@@ -103,6 +111,8 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         try
         {
+            await using CancellationTokenRegistration watch = transaction.WriteLock?.WatchClient(cancellation)
+                ?? default;
             return await transaction.Repeated.RunAsync(call.Number, () => RunAsync(transaction, call, asker));
         }
         catch (TransactionRefusedException exception)
@@ -190,7 +200,10 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                     ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
                     : EncodeResult((await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span, transaction);
             case RemoteCallKind.Prepare:
-                return RemoteCall.EncodeAnswer(await transaction.PrepareAsync(CancellationToken.None) ?? []);
+                return RemoteCall.EncodePrepared(
+                    await transaction.PrepareAsync(CancellationToken.None) ?? [],
+                    transaction.LockOutcome
+                );
             default:
                 await transaction.EndAsync();
                 RemoteCall.ReadAnswer(call.Body, out SqlFailure? failure, out bool isCommitted);
@@ -224,7 +237,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         try
         {
-            OpenTransaction transaction = await manager.BeginAsync(options);
+            OpenTransaction transaction = await manager.BeginAsync(options, cancellation);
             byte[] name = new byte[2 * sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(name, Self.Value);
             BinaryPrimitives.WriteUInt64LittleEndian(name.AsSpan(sizeof(ulong)), transaction.Id);
@@ -249,7 +262,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         }
         catch (TransactionRefusedException exception)
         {
-            return RemoteCall.EncodeRefusal(exception.Failure, isOpen: false);
+            return RemoteCall.EncodeRefusal(exception.Failure, isOpen: exception.IsLockTimeout);
         }
         catch (RejectedException overloaded)
         {

@@ -65,6 +65,12 @@ internal sealed class TransactionManager(
     /// <summary>Returns the applied value of <see cref="ClusterSetting.WriteTimeLimit"/>.</summary>
     internal required Func<TimeSpan> TimeLimit { get; init; }
 
+    /// <summary>The leader's write lock; null unless a node drives the state machine.</summary>
+    internal IWriteLock? WriteLock { get; set; }
+
+    /// <summary>Returns the cluster's <c>write-lock</c> setting.</summary>
+    internal Func<TimeSpan>? LockLimit { get; init; }
+
     /// <summary>The threads that run calls.</summary>
     internal TransactionWorkers Workers { get; } = new(inline) { Memory = memory };
 
@@ -90,23 +96,39 @@ internal sealed class TransactionManager(
     }
 
     /// <summary>
-    /// Begins a transaction on the latest commit. The transaction does not see entries that are applied after this
-    /// call.
+    /// Begins a transaction on the latest commit, after waiting for the write lock if the transaction takes it.
     /// </summary>
+    /// <param name="options">The transaction's options.</param>
+    /// <param name="cancellationToken">Cancels the wait for the lock.</param>
     /// <exception cref="OverloadedException">The limit on open transactions has been reached.</exception>
-    /// <exception cref="TransactionRefusedException">Some members do not support interactive transactions.</exception>
+    /// <exception cref="TransactionRefusedException">
+    /// The wait timed out, or some members do not support interactive transactions.
+    /// </exception>
     /// <exception cref="SqliteException">A fork could not be created.</exception>
-    internal async ValueTask<OpenTransaction> BeginAsync(SqlTransactionOptions options)
+    internal async ValueTask<OpenTransaction> BeginAsync(
+        SqlTransactionOptions options,
+        CancellationToken cancellationToken
+    )
     {
-        OpenTransaction transaction = Enter(options, out ForkedSession? forked);
+        OpenTransaction transaction = Enter(options);
+        ForkedSession? forked = null;
         try
         {
+            ulong seed = NextRandom();
+            if (transaction.WriteLock is { } writeLock)
+            {
+                TimeSpan lockTimeout = options.LockTimeout;
+                bool isShorter = lockTimeout > TimeSpan.Zero && lockTimeout < transaction.Lifetime;
+                await writeLock.AcquireAsync(seed, isShorter ? lockTimeout : transaction.Lifetime, cancellationToken);
+                writeLock.Excused.SetRunning(true);
+            }
+
             TransactionHead head = default;
             transaction.Account = AccountOf(options);
             StatementRights? rights = options.User is { } user
                 ? new BytecodePermissionCheck(transaction.Account, user, isQuery: false)
                 : null;
-            await writer.RunAsync(() => head = Fork(options, ref forked));
+            await writer.RunAsync(() => head = CreateHead(options, seed, Fork(ref forked)));
             transaction.Begin(forked!, head, rights);
             return transaction;
         }
@@ -120,6 +142,29 @@ internal sealed class TransactionManager(
         {
             transaction.Admit();
         }
+    }
+
+    /// <summary>Begins a transaction whose wait for the write lock can't be canceled.</summary>
+    internal ValueTask<OpenTransaction> BeginAsync(SqlTransactionOptions options) =>
+        BeginAsync(options, CancellationToken.None);
+
+    /// <summary>Returns whether a transaction with these options would wait for the write lock.</summary>
+    internal bool Locks(SqlTransactionOptions options) =>
+        options is { TakesWriteLock: true, IsReadOnly: false }
+        && WriteLock is not null
+        && LockLimit?.Invoke() > TimeSpan.Zero
+        && (options.User is null || AccountOf(options)?.Rights.MaySomewhere(TableAccess.Write) == true);
+
+    /// <summary>Replaces a transaction's fork with one of the latest commit, on which no call has run.</summary>
+    /// <exception cref="SqliteException">A fork could not be created.</exception>
+    internal async ValueTask<ForkedSession> ForkAgainAsync(ForkedSession old)
+    {
+        (TransactionHead head, StatementRights? rights) = old.Settings;
+        await TakeBackAsync(old);
+        ForkedSession? forked = null;
+        await writer.RunAsync(() => head = head with { SchemaNumber = Fork(ref forked).SchemaNumber });
+        forked!.Begin(head, rights);
+        return forked;
     }
 
     /// <summary>Creates the chunk queue for a call's result.</summary>
@@ -264,7 +309,7 @@ internal sealed class TransactionManager(
     // Cancels synchronously, so that waiters continue on this thread.
     private void Stop() => _ended.Cancel();
 
-    private OpenTransaction Enter(SqlTransactionOptions options, out ForkedSession? forked)
+    private OpenTransaction Enter(SqlTransactionOptions options)
     {
         lock (_gate)
         {
@@ -284,15 +329,13 @@ internal sealed class TransactionManager(
                 );
             }
 
-            var transaction = new OpenTransaction(this, NextRandom(), options, time);
+            TimeSpan limit = Locks(options) ? LockLimit!() : default;
+            var transaction = new OpenTransaction(this, NextRandom(), options, time)
+            {
+                WriteLock = limit > TimeSpan.Zero ? new TransactionLock(WriteLock!, limit, time) : null,
+            };
             _open.Add(transaction.Id, transaction);
             transaction.Track();
-            forked = _idle.Count > 0 ? _idle[^1] : null;
-            if (forked is not null)
-            {
-                _idle.RemoveAt(_idle.Count - 1);
-            }
-
             if (!_isSweeping)
             {
                 _isSweeping = true;
@@ -307,7 +350,7 @@ internal sealed class TransactionManager(
         options.User is { } user ? accounts.Current.Accounts.GetValueOrDefault(user) : null;
 
     // Runs on the writer thread.
-    private TransactionHead Fork(SqlTransactionOptions options, ref ForkedSession? forked)
+    private ITransactionSource Fork(ref ForkedSession? forked)
     {
         ITransactionSource open = database();
         if (!open.Rules.TakesTransactions)
@@ -322,15 +365,28 @@ internal sealed class TransactionManager(
             );
         }
 
-        TimeSpan limit = TimeLimit();
-        long steps = WriteAllowance.Encode(options.StepBudget, options.TimeLimit);
-        if ((forked?.Limits is { } limits && limits.Setting != limit) || forked?.TryRenew(open) != true)
+        lock (_gate)
+        {
+            forked = _idle.Count > 0 ? _idle[^1] : null;
+            if (forked is not null)
+            {
+                _idle.RemoveAt(_idle.Count - 1);
+            }
+        }
+
+        if ((forked?.Limits is { } limits && limits.Setting != TimeLimit()) || forked?.TryRenew(open) != true)
         {
             forked?.Dispose();
             forked = null;
             forked = new ForkedSession(open.TakeFork());
         }
 
+        return open;
+    }
+
+    // Runs on the writer thread.
+    private TransactionHead CreateHead(SqlTransactionOptions options, ulong seed, ITransactionSource open)
+    {
         // This node's clock may lag the log's time, so use the later of the two. But if the clock was adjusted since
         // the last apply, the log's time may be too far ahead, so use the clock.
         DateTimeOffset now = time.GetUtcNow();
@@ -339,11 +395,11 @@ internal sealed class TransactionManager(
             && _clockOffset is { } distance
             && (MeasureClockOffset() - distance).Duration() > ClockSetMin;
         now = now > open.LastTime || wasSet ? now : open.LastTime;
-        ulong seed = NextRandom();
+        long steps = WriteAllowance.Encode(options.StepBudget, options.TimeLimit);
         return new TransactionHead(now, seed, steps, options.ForeignKeysOff)
         {
             User = options.IsCommittedElsewhere ? null : options.User,
-            TimeLimit = limit > TimeSpan.Zero ? options.TimeLimit : TimeSpan.Zero,
+            TimeLimit = TimeLimit() > TimeSpan.Zero ? options.TimeLimit : TimeSpan.Zero,
             Ids = open.Ids.Open(seed),
             SchemaNumber = open.SchemaNumber,
         };

@@ -52,7 +52,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     internal static WriterHooks? Running => _running;
 
     /// <summary>Records the duration of each statement; null if durations are not recorded.</summary>
-    internal StatementTimes? Times { get; init; }
+    internal StatementTimes? Times { get; set; }
 
     internal WriteAuthorizer Authorizer { get; }
 

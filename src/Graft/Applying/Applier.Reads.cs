@@ -65,9 +65,11 @@ internal sealed partial class Applier
                 await ask(read.Cancellation);
             }
 
-            ReadOnlyMemory<byte> result = read.Query is { } query
-                ? await _machine.QueryAsync(query, read.Cancellation)
-                : default;
+            ReadOnlyMemory<byte> result =
+                read.Query is not { } query ? default
+                : _machine is ILockingStateMachine locking
+                    ? await locking.QueryAsync(query, read.Deadline, read.Cancellation)
+                : await _machine.QueryAsync(query, read.Cancellation);
             read.TryComplete(applied, result);
         }
         catch (OperationCanceledException canceled)

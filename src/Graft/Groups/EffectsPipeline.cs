@@ -96,6 +96,7 @@ internal sealed class EffectsPipeline
         );
         _deadlines = new QueueDeadlines(group, _core, _random, path.Applier, _intake, _queue, numbers);
         _linger = new BatchLinger(path.Inbox);
+        Lock = new WriteLock(path, _queue, numbers);
     }
 
     private enum Phase
@@ -112,6 +113,8 @@ internal sealed class EffectsPipeline
         Reset,
     }
 
+    internal WriteLock Lock { get; }
+
     /// <summary>The status as of the last turn. Thread-safe.</summary>
     internal ExecutionStatus Status => _counters.Status;
 
@@ -121,7 +124,10 @@ internal sealed class EffectsPipeline
     internal bool IsActive => _phase != Phase.Inactive;
 
     internal Instant NextDeadline =>
-        Instant.Earlier(Instant.Earlier(_collectAt, _linger.EndsAt), _executor.NextDeadline);
+        Instant.Earlier(
+            Instant.Earlier(_collectAt, _linger.EndsAt),
+            Instant.Earlier(_executor.NextDeadline, Lock.NextDeadline)
+        );
 
     /// <summary>Whether there is work that no other event will start a turn for.</summary>
     internal bool WantsTurn =>
@@ -159,6 +165,7 @@ internal sealed class EffectsPipeline
 
         if (!IsActive)
         {
+            Lock.Clear();
             Publish();
             return _appended.Voided.Count == 0 ? returned : [.. _appended.TakeVoided(), .. returned];
         }
@@ -204,7 +211,7 @@ internal sealed class EffectsPipeline
             }
             else
             {
-                _queue.Add(new QueuedWrite(write, wall, _random.NextUInt64(), session));
+                Lock.Admit(new QueuedWrite(write, wall, _random.NextUInt64(), session), now);
             }
         }
 
@@ -223,9 +230,10 @@ internal sealed class EffectsPipeline
             _executor.Runner?.RequestReport();
         }
 
+        Lock.Revoke(now);
         bool isDeferred = FindDeferral(now) is not null;
         _linger.Update(
-            waiting: _queue.Count - _queue.DispatchedCount,
+            waiting: Lock.IsInUse ? 0 : _queue.Count - _queue.DispatchedCount,
             inFlight: _queue.DispatchedCount + _appender.UnappliedCount,
             isExecuting: _executor.Runner is { IsBusy: true },
             now
@@ -254,6 +262,8 @@ internal sealed class EffectsPipeline
             }
         } while (_phase == Phase.Running && _queue.Count < before && _queue.FirstWaiting is not null);
 
+        Lock.Advance(_phase == Phase.Running, _executor.Runner, now);
+
         // Taking parts lets the runner read more.
         _executor.Runner?.Run();
         _hasWorkForNextTurn |= !mayAppend && _queue.DispatchedCount > 0;
@@ -274,7 +284,7 @@ internal sealed class EffectsPipeline
             _executor.Runner?.RemoveWithdrawn();
         }
 
-        return next;
+        return Instant.Earlier(next, Lock.Expire(now, isDraining: _phase == Phase.Draining));
     }
 
     /// <summary>Closes the executor and empties the queue.</summary>
@@ -286,7 +296,7 @@ internal sealed class EffectsPipeline
         _linger.Release();
         _queue.Rewind(_appender.TakeBatch());
         _appender.Settle(new LogIndex(ulong.MaxValue));
-        PendingWrite[] writes = _queue.TakeAll();
+        PendingWrite[] writes = [.. _queue.TakeAll(), .. Lock.Clear()];
         (_phase, _collectAt) = (Phase.Inactive, Instant.Never);
         _deferral.HasLongWrite = false;
         _window.SetExecutionEndingSoon(false);

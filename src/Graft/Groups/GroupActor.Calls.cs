@@ -124,6 +124,9 @@ internal sealed partial class GroupActor
         byte hops = 0
     ) => _intake.WriteAsync(form, command, options, cancellation, hops);
 
+    /// <summary>The write lock; null if the state machine can't replicate effects.</summary>
+    internal WriteLock? WriteLock => _writes.Pipeline?.Lock;
+
     /// <inheritdoc cref="WriteIntake.Admit"/>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) => _intake.Admit(command);
 

@@ -81,6 +81,17 @@ internal interface IPeers
     void QuerySpace(GroupId group, NodeId node, SpaceNeed need, Action<SpaceReport?> onReport) =>
         onReport(SpaceReport.Unlimited);
 
+    /// <summary>Calls another node.</summary>
+    /// <exception cref="CallException">No response arrived.</exception>
+    ValueTask<CallReply> CallAsync(
+        NodeId node,
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => new(new CallReply(ReplyStatus.Rejected, default));
+
     /// <summary>Cancels fetching a snapshot.</summary>
     void AbandonSnapshot(GroupId group, EntryId last);
 }

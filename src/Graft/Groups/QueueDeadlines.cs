@@ -26,6 +26,9 @@ internal sealed class QueueDeadlines(
 
     private static readonly TimeSpan NumberLifetime = SingleWrite.LifetimeMax / 2;
 
+    /// <summary>What the queue's writes wait for, in the words of an error; null for earlier commands.</summary>
+    internal string? Awaited { private get; init; }
+
     /// <param name="now">The current time.</param>
     /// <param name="isDraining">Whether the log may have unapplied entries whose numbers are not tracked.</param>
     /// <returns>The next deadline.</returns>
@@ -65,7 +68,7 @@ internal sealed class QueueDeadlines(
                 write,
                 new RejectedException(
                     RejectReason.TimedOut,
-                    $"Timed out waiting for the leader of {group} to complete earlier commands. "
+                    $"Timed out waiting for {Awaited ?? $"the leader of {group} to complete earlier commands"}. "
                         + "The command had no effect.",
                     core.Leader
                 )

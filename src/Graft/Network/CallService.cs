@@ -123,6 +123,7 @@ internal sealed class CallService(
                     when request.Caller.Node is not null && runtime.Callbacks.ServeActivity is { } serve => Done(
                     serve(request.Body)
                 ),
+                CallMethod.WriteLock => Done(await LockCall.ServeAsync(group, runtime.Clock, request)),
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,

@@ -233,6 +233,15 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     void IPeers.QuerySpace(GroupId group, NodeId node, SpaceNeed need, Action<SpaceReport?> onReport) =>
         _runtime.Scheduler.Start(() => _ = SpaceQuery.RunAsync(_endpoint, group, node, need, onReport));
 
+    ValueTask<CallReply> IPeers.CallAsync(
+        NodeId node,
+        ushort method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => _endpoint.CallAsync(node, method, group, body, timeout, hops: 0, cancellationToken);
+
     void IPeers.ReconnectNow(NodeId node) => _endpoint.FindPeer(node)?.TryAtOnce();
 
     Instant IPeers.HeardAt(NodeId node) =>

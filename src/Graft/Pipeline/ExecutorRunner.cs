@@ -28,6 +28,7 @@ internal sealed class ExecutorRunner
 
     // The job whose parts are being read.
     private ExecutionJob? _transfer;
+    private CheckJob? _check;
     private long _heldBytes;
     private bool _isEnded;
     private bool _isRunning;
@@ -91,7 +92,7 @@ internal sealed class ExecutorRunner
         !_stopped.Task.IsCompleted
         && (
             _transfer is null
-                ? !_isEnded && _jobs.Count > 0 && _heldBytes < HeldBytesMax
+                ? !_isEnded && (_jobs.Count > 0 || _check is not null) && _heldBytes < HeldBytesMax
                 : _parts.Count < PartsReadAhead && _transfer.State == JobState.Executed
         );
 
@@ -101,6 +102,15 @@ internal sealed class ExecutorRunner
         lock (_gate)
         {
             _jobs.Enqueue(job);
+        }
+    }
+
+    /// <summary>Queues a check behind the jobs, in place of any check that has not started.</summary>
+    internal void Add(CheckJob check)
+    {
+        lock (_gate)
+        {
+            _check = check;
         }
     }
 
@@ -205,7 +215,8 @@ internal sealed class ExecutorRunner
     {
         do
         {
-            while (TakeNext() is { } job)
+            CheckJob? check;
+            while (TakeNext(out check) is { } job)
             {
                 Advance(job);
                 if (Interlocked.Exchange(ref _isReportRequested, false))
@@ -215,6 +226,7 @@ internal sealed class ExecutorRunner
                 }
             }
 
+            check?.Run(_executor, _crashes);
             _crashes.End();
             Volatile.Write(ref _isReportRequested, false);
 
@@ -223,10 +235,11 @@ internal sealed class ExecutorRunner
         } while (!TryBecomeIdle());
     }
 
-    private ExecutionJob? TakeNext()
+    private ExecutionJob? TakeNext(out CheckJob? check)
     {
         lock (_gate)
         {
+            check = HasWork && _transfer is null && _jobs.Count == 0 ? Interlocked.Exchange(ref _check, null) : null;
             _isBusy = HasWork;
             return _isBusy ? _transfer ?? _jobs.Dequeue() : null;
         }

@@ -5,6 +5,9 @@ internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed
 {
     internal PendingWrite Write => write;
 
+    /// <summary>The position in the order of admission; zero for a write that returned from the log.</summary>
+    internal long Ordinal { get; set; }
+
     /// <summary>The write's execution. Null while the write is waiting, and for an entry without one.</summary>
     internal ExecutionJob? Job { get; set; }
 

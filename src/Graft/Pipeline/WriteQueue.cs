@@ -20,8 +20,12 @@ internal sealed class WriteQueue(InFlightNumbers numbers)
 
     internal QueuedWrite? FirstWaiting => _waiting.TryPeek(out QueuedWrite? first) ? first : null;
 
+    /// <summary>The <see cref="QueuedWrite.Ordinal"/> of the last write that was added.</summary>
+    internal long LastOrdinal { get; private set; }
+
     internal void Add(QueuedWrite queued)
     {
+        queued.Ordinal = ++LastOrdinal;
         if (Planted.FenceOvertakes && queued.Write.Form == WriteForm.Fence)
         {
             numbers.Add(queued.Number);

@@ -178,6 +178,7 @@ internal sealed partial class NodeRuntime
                 alarm => Alarm(alarm)
             )
         );
+        (setup.Machine as ILockingStateMachine)?.AttachLock(new WriteLockClient(group, group.WriteLock!, _services!));
         lock (_gate)
         {
             // Start the group under the lock, so that other threads never see an unstarted group.

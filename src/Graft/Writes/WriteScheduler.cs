@@ -39,7 +39,14 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
     {
         command = group.Admit(command);
         bool mayEnter = group.View.Role == Role.Leader && command.Length <= group.CommandBytesMax;
-        return turns is not null && mayEnter && turns.Needs(command) && !HadTurn(options)
+
+        // The turn may belong to a write that waits for the holder of the write lock.
+        return
+            turns is not null
+            && mayEnter
+            && turns.Needs(command)
+            && !HadTurn(options)
+            && group.WriteLock?.IsHolders(command) != true
             ? WriteInTurnAsync(turns, group, command, options, caller, hops, cancellation)
             : group.WriteAsync(WriteForm.Command, command, options, cancellation, hops);
     }

@@ -24,6 +24,9 @@ internal sealed class OpenTransactions
     private long _names;
     private int _drawn;
 
+    /// <summary>Whether most transactions take the write lock, whose limit changes at random.</summary>
+    internal bool UsesLock { get; init; }
+
     /// <summary>The number of committed transactions, as counted by <see cref="Judge"/>.</summary>
     internal int Committed { get; private set; }
 
@@ -50,6 +53,13 @@ internal sealed class OpenTransactions
         if (_change.TryDequeue(out ReadOnlyMemory<byte> change))
         {
             return change;
+        }
+
+        if (UsesLock && (_drawn == 1 || random.Chance(50)))
+        {
+            // Short limits revoke the lock at random moments, while its holder continues.
+            int limit = random.Chance(100) ? 0 : random.Next(1, random.Chance(800) ? 300 : 3000);
+            return ClusterSetting.WriteLock.EncodeCommand(TimeSpan.FromMilliseconds(limit));
         }
 
         if (random.Chance(10))
@@ -81,9 +91,11 @@ internal sealed class OpenTransactions
     internal async Task RunAsync(MultiStepClient client)
     {
         SeededRandom random = client.Random;
-        var observed = new ObservedTransaction();
+        var observed = new ObservedTransaction { Locks = UsesLock && random.Chance(700) };
         var options = new SqlTransactionOptions
         {
+            TakesWriteLock = observed.Locks,
+            IsDeferred = observed.Locks && random.Chance(700),
             IdleMax = random.Chance(100) ? TimeSpan.FromMilliseconds(random.Next(1, 1000)) : TimeSpan.FromSeconds(30),
         };
         try
@@ -117,6 +129,7 @@ internal sealed class OpenTransactions
                 failed switch
                 {
                     TransactionConflictException => "TransactionInConflict",
+                    TransactionRefusedException { IsLockTimeout: true } => "TransactionBusy",
                     TransactionRefusedException => "TransactionRefused",
                     UnknownOutcomeException => "TransactionUnknown",
                     _ => "TransactionLost",
@@ -144,6 +157,9 @@ internal sealed class OpenTransactions
 
         ILookup<int, ObservedTransaction> began = _transactions.ToLookup(static observed => observed.Began);
         var state = new ModelState();
+
+        // A holder reads the state at its grant, which can be any state after its request.
+        var unmatched = new List<ObservedTransaction>();
         for (int length = 0; length <= applied.Count; length++)
         {
             if (length > 0)
@@ -169,7 +185,13 @@ internal sealed class OpenTransactions
                 }
             }
 
-            foreach (ObservedTransaction open in began[length])
+            unmatched.AddRange(began[length].Where(static open => open.Locks));
+            unmatched.RemoveAll(open =>
+            {
+                state.Run(open.Steps, out string? wrong);
+                return wrong is null;
+            });
+            foreach (ObservedTransaction open in began[length].Where(static open => !open.Locks))
             {
                 state.Run(open.Steps, out string? wrong);
                 if (wrong is not null)
@@ -180,7 +202,10 @@ internal sealed class OpenTransactions
             }
         }
 
-        return null;
+        return unmatched is [var dirty, ..]
+            ? "all results of a transaction must match one committed state: "
+                + $"{dirty.Name}, which asked for the write lock after {dirty.Began} commands"
+            : null;
     }
 
     private async Task<bool> AskAllAsync(
@@ -194,7 +219,7 @@ internal sealed class OpenTransactions
         for (int left = random.Next(2, 5); left > 0; left--)
         {
             var longest = TimeSpan.FromMilliseconds(random.Chance(200) ? 1500 : 60);
-            await client.PauseAsync(random.Next(TimeSpan.Zero, longest));
+            await client.PauseAsync(random.Next(TimeSpan.Zero, observed.Locks ? longest / 10 : longest));
             var steps = new ModelStep[random.Chance(200) ? 2 : 1];
             for (int i = 0; i < steps.Length; i++)
             {
@@ -258,6 +283,8 @@ internal sealed class OpenTransactions
     {
         /// <summary>The number of commands that had been applied to the state in which the transaction began.</summary>
         internal int Began { get; set; }
+
+        internal bool Locks { get; init; }
 
         /// <summary>Each statement with its result.</summary>
         internal List<(ModelStep Step, SqlResult Answer)> Steps { get; } = [];

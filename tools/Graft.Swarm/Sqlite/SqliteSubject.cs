@@ -117,15 +117,18 @@ internal static class SqliteSubject
             Reference,
             ContentsOfAsync,
             start == EffectsStart.AtCreation ? "effects from the first entry" : "switch to effects under load"
-        );
+        )
+        {
+            IsConflict = static answer => SqlAnswerCodec.FindFailure(answer) is { Code: ResultCode.BusySnapshot },
+        };
 
         // The first entry of a new cluster also agrees on the engine. Any other switch changes nothing that SQL sees,
-        // and neither do row changes.
+        // and neither do row changes or the write lock.
         ReadOnlyMemory<byte>? Reference(ReadOnlyMemory<byte> command)
         {
             if (!SqlExecutors.IsSwitch(command))
             {
-                return SqlCommandCodec.PeekKind(command) == SqlCommandKind.ChangeRetention
+                return SqlCommandCodec.PeekKind(command) is SqlCommandKind.ChangeRetention or SqlCommandKind.Setting
                     ? (ReadOnlyMemory<byte>?)null
                     : command;
             }

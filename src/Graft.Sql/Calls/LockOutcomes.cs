@@ -1,0 +1,27 @@
+namespace Graft.Sqlite;
+
+/// <summary>Explains why a transaction that asked for the write lock had a conflict.</summary>
+internal static class LockOutcomes
+{
+    /// <summary>Adds the cause to a conflict. The cause is local to one node, so the log can't contain it.</summary>
+    internal static SqlFailure Explain(this LockOutcome outcome, SqlFailure failure)
+    {
+        string? cause = outcome switch
+        {
+            LockOutcome.Off => "The cluster's write lock is off. To make transactions wait for each other, run "
+                + "graft configuration set write-lock=5s, which requires effects replication",
+            LockOutcome.Yielded => "The transaction lost the write lock because it kept other writers waiting for "
+                + "longer than the cluster's write-lock setting. Shorten the transaction, or raise the setting",
+            LockOutcome.Lost => "The transaction lost the write lock because the leader changed or was unreachable",
+            LockOutcome.Held => "A transaction loses the write lock if the leader changes, or if it keeps other "
+                + "writers waiting for longer than the cluster's write-lock setting",
+            _ => null,
+        };
+        return cause is not null && failure.Code == ResultCode.BusySnapshot
+            ? failure with
+            {
+                Message = $"{failure.Message.TrimEnd('.')}. {cause}",
+            }
+            : failure;
+    }
+}

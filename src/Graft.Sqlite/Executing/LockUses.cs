@@ -1,0 +1,35 @@
+namespace Graft.Sqlite;
+
+/// <summary>Classifies SQL commands for the write lock. A transaction's token is its seed.</summary>
+internal static class LockUses
+{
+    /// <inheritdoc cref="ILockingStateMachine.LockUseOf"/>
+    internal static LockUse Of(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            switch (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body))
+            {
+                case SqlCommandKind.Transaction:
+                    return new LockUse(Token: TransactionCodec.ReadHead(body).Seed);
+                case SqlCommandKind.Part:
+                    (long upload, int number, ReadOnlyMemory<byte> bytes) = CommandParts.ReadPart(body);
+                    bool hasToken = number == 0 && SqlCommandCodec.PeekOwnKind(bytes) == SqlCommandKind.Transaction;
+                    return new LockUse(Bypasses: true, hasToken ? Of(bytes).Token : 0, upload);
+                case SqlCommandKind.PartsEnd:
+                    return new LockUse(Upload: CommandParts.ReadEnd(body));
+                case SqlCommandKind.PartsBegin:
+                case SqlCommandKind.Webhooks:
+                case SqlCommandKind.Setting:
+                    return new LockUse(Bypasses: true);
+                default:
+                    return default;
+            }
+        }
+        catch (SqlFormatException)
+        {
+            // The command will be rejected when it is executed.
+            return default;
+        }
+    }
+}

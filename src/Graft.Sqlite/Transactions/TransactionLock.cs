@@ -1,0 +1,90 @@
+using System.Globalization;
+using Graft.Consensus;
+
+namespace Graft.Sqlite;
+
+/// <summary>One transaction's use of the write lock, from the wait to the release.</summary>
+/// <param name="writeLock">The lock.</param>
+/// <param name="limit">The cluster's <c>write-lock</c> setting.</param>
+/// <param name="time">The clock.</param>
+#pragma warning disable CA1001 // _released has no timer or wait handle, and so needs no disposal.
+internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, TimeProvider time)
+#pragma warning restore CA1001
+{
+    private readonly CancellationTokenSource _released = new();
+    private LockRequest? _request;
+
+    /// <summary>The state. Thread-safe.</summary>
+    internal WriteLockState State => Volatile.Read(ref _request)?.State ?? WriteLockState.Waiting;
+
+    /// <inheritdoc cref="LockRequest.IsBehind"/>
+    internal bool IsBehind => _request is { IsBehind: true };
+
+    /// <summary>Whether the transaction is behind, and can catch up without waiting.</summary>
+    internal bool CanCatchUp => _request is { IsBehind: true, Applied.IsCompleted: true };
+
+    /// <summary>An index that the transaction's snapshot includes.</summary>
+    internal LogIndex Index => _request is { IsBehind: false } request ? request.Index : default;
+
+    internal ExcusedTime Excused { get; } = new(time);
+
+    /// <summary>Waits for the lock.</summary>
+    /// <exception cref="TransactionRefusedException">The wait timed out, or the transaction was ended.</exception>
+    internal async Task AcquireAsync(ulong token, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var timer = new CancellationTokenSource(WaitTime.Clamp(timeout), time);
+        using var any = CancellationTokenSource.CreateLinkedTokenSource(
+            timer.Token,
+            _released.Token,
+            cancellationToken
+        );
+        try
+        {
+            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, Excused, any.Token));
+        }
+        catch (OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw timer.IsCancellationRequested
+                ? CreateTimeoutError(timeout)
+                : new TransactionRefusedException(
+                    new SqlFailure(
+                        SqlFailure.OfRequest,
+                        ResultCode.Abort,
+                        "the transaction was canceled while it waited for the write lock"
+                    )
+                );
+        }
+    }
+
+    /// <summary>Returns whether the writes in flight are known to leave the transaction's results unchanged.</summary>
+    /// <param name="command">The result of <see cref="TransactionRun.CheckCommand"/>.</param>
+    internal async Task<bool> CheckAsync(byte[]? command) =>
+        command is not null && !CanCatchUp && await writeLock.CheckAsync(_request!, command);
+
+    /// <inheritdoc cref="IWriteLock.CatchUpAsync"/>
+    internal Task<bool> CatchUpAsync() => writeLock.CatchUpAsync(_request!);
+
+    /// <summary>Excuses no more time once the client stops waiting for a call, which keeps running.</summary>
+    internal CancellationTokenRegistration WatchClient(CancellationToken cancellationToken) =>
+        cancellationToken.UnsafeRegister(_ => Excused.End(), null);
+
+    /// <summary>Releases the lock or ends the wait. Thread-safe.</summary>
+    internal void Release()
+    {
+        _released.Cancel();
+        if (Volatile.Read(ref _request) is { } request)
+        {
+            writeLock.Release(request);
+        }
+    }
+
+    private static TransactionRefusedException CreateTimeoutError(TimeSpan timeout)
+    {
+        string seconds = timeout.TotalSeconds.ToString("0.#", CultureInfo.InvariantCulture);
+        string message =
+            $"database is locked: timed out after {seconds} s waiting for other transactions to release the write "
+            + "lock. Nothing was executed; retry, or raise the timeout";
+        return new(new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, message)) { IsLockTimeout = true };
+    }
+}

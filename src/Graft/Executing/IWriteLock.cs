@@ -1,0 +1,40 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>Gives a state machine on any node access to the leader's write lock. Thread-safe.</summary>
+internal interface IWriteLock
+{
+    /// <summary>The node's monotonic clock.</summary>
+    Instant Now { get; }
+
+    /// <summary>The state of the lock on this node. Only a leader has a holder or waiters.</summary>
+    WriteLockStatus Status { get; }
+
+    /// <summary>
+    /// Waits for the lock, across leader changes. Unless <see cref="LockRequest.IsBehind"/> is set, this node's
+    /// committed state then includes every write that was admitted before the grant.
+    /// </summary>
+    /// <param name="token">The token that the transaction's commit command will carry.</param>
+    /// <param name="limit">How long the holder may keep others waiting.</param>
+    /// <param name="excused">Measures the time that doesn't count toward the limit.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="GraftException">The group has no leader, or this node can't follow the log.</exception>
+    Task<LockRequest> AcquireAsync(
+        ulong token,
+        TimeSpan limit,
+        ExcusedTime excused,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>Checks a holder's commit command against the writes that were admitted before the grant.</summary>
+    /// <returns>False if the commit would fail, or if the check could not be made.</returns>
+    Task<bool> CheckAsync(LockRequest holder, ReadOnlyMemory<byte> command);
+
+    /// <summary>Waits until this node's committed state includes the writes admitted before the grant.</summary>
+    /// <returns>False if the lock was lost first.</returns>
+    Task<bool> CatchUpAsync(LockRequest holder);
+
+    /// <summary>Releases the lock, unless the request has already ended.</summary>
+    void Release(LockRequest request);
+}

@@ -1,0 +1,92 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>
+/// One transaction's request for one leader's write lock. For a transaction on a follower, the follower and the leader
+/// each have an instance.
+/// </summary>
+/// <param name="token">The token that the transaction's commit command will carry.</param>
+/// <param name="limit">How long the holder may keep others waiting.</param>
+/// <param name="excused">The time that doesn't count toward the limit.</param>
+internal sealed class LockRequest(ulong token, TimeSpan limit, ExcusedTime excused)
+{
+    private readonly TaskCompletionSource _granted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
+    private volatile WriteLockState _state;
+
+    internal ulong Token => token;
+
+    internal TimeSpan Limit => limit;
+
+    internal ExcusedTime Excused => excused;
+
+    /// <summary>The node that has the other instance; null for a transaction on the leader.</summary>
+    internal NodeId? Peer { get; init; }
+
+    /// <summary>The state. Thread-safe.</summary>
+    internal WriteLockState State => _state;
+
+    /// <summary>Completes when the lock is granted or the request ends.</summary>
+    internal Task Granted => _granted.Task;
+
+    /// <summary>
+    /// Completes when the leader has applied or dropped the writes that it admitted before the grant, or when the
+    /// request ends.
+    /// </summary>
+    internal Task Applied => _applied.Task;
+
+    /// <summary>An index at or after those writes; zero until they are applied.</summary>
+    internal LogIndex Index { get; private set; }
+
+    /// <summary>Whether the state that the holder reads may lack some of those writes. Owned by the holder.</summary>
+    internal bool IsBehind { get; set; } = true;
+
+    /// <summary>The leader's term at the grant.</summary>
+    internal Term Term { get; private set; }
+
+    internal Instant GrantedAt { get; private set; }
+
+    /// <summary>When the leader last heard of a follower's request. Owned by the group's turns.</summary>
+    internal Instant HeardAt { get; set; }
+
+    /// <summary>The <see cref="LockUse.Upload"/> of the holder's commit, if that is sent in parts.</summary>
+    internal long Upload { get; set; }
+
+    /// <summary>Returns whether a command is this transaction's commit, or a part of it.</summary>
+    internal bool Owns(LockUse use) => (use.Token != 0 && use.Token == token) || (Upload != 0 && use.Upload == Upload);
+
+    internal void Grant(Term term, Instant now)
+    {
+        (Term, GrantedAt) = (term, now);
+        TrySet(WriteLockState.Held);
+        _granted.TrySetResult();
+    }
+
+    internal void SetApplied(LogIndex index)
+    {
+        Index = index;
+        _applied.TrySetResult();
+    }
+
+    /// <summary>Ends the request. Thread-safe.</summary>
+    /// <returns>False if the request had already ended.</returns>
+    internal bool TryEnd(WriteLockState state)
+    {
+        bool isSet = TrySet(state);
+        _granted.TrySetResult();
+        _applied.TrySetResult();
+        return isSet;
+    }
+
+    private bool TrySet(WriteLockState state)
+    {
+        lock (_gate)
+        {
+            bool isOpen = _state is WriteLockState.Waiting or WriteLockState.Held;
+            _state = isOpen ? state : _state;
+            return isOpen;
+        }
+    }
+}

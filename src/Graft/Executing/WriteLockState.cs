@@ -1,0 +1,17 @@
+namespace Graft;
+
+/// <summary>The state of a request for the write lock. The values are part of the wire format.</summary>
+internal enum WriteLockState : byte
+{
+    Waiting = 0,
+    Held = 1,
+
+    /// <summary>The transaction has ended, or its commit has entered the leader's queue.</summary>
+    Released = 2,
+
+    /// <summary>The holder kept others waiting for too long.</summary>
+    Yielded = 3,
+
+    /// <summary>The leader changed, or lost contact with the transaction's node.</summary>
+    Lost = 4,
+}

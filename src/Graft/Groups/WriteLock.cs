@@ -1,0 +1,304 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>
+/// The leader's write lock, through which every write enters the <see cref="WriteQueue"/>
+/// (docs/internals/write-lock.md).
+/// </summary>
+/// <remarks>
+/// The lock only orders work. Every commit is still validated, so a lost lock costs at most a conflict, and the lock
+/// needs no log entries, recovery or fencing. Members run in the group's turns unless they are marked thread-safe.
+/// </remarks>
+internal sealed class WriteLock
+{
+    /// <summary>A follower repeats each of its requests at least this often.</summary>
+    internal static readonly TimeSpan RepeatInterval = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan SilenceMin = 3 * RepeatInterval;
+
+    // Limits the turns for a holder that has almost no time left, but whose time is currently excused.
+    private static readonly TimeSpan Resolution = TimeSpan.FromMilliseconds(10);
+
+    private readonly WritePath _path;
+    private readonly ILockingStateMachine? _machine;
+    private readonly WriteQueue _queue;
+    private readonly WriteQueue _held;
+    private readonly QueueDeadlines _deadlines;
+    private readonly WriteBarrier _barrier;
+    private readonly List<LockRequest> _waiters = [];
+    private volatile LockRequest? _holder;
+    private CheckJob? _check;
+
+    // How long the holder has kept others waiting, and the clocks when that was last measured.
+    private TimeSpan _charged;
+    private (Instant At, TimeSpan Excused, bool IsCharging) _measured;
+    private long _grants;
+    private long _yields;
+
+    internal WriteLock(WritePath path, WriteQueue queue, InFlightNumbers numbers)
+    {
+        (_path, _machine, _queue) = (path, path.Applier.Executing as ILockingStateMachine, queue);
+        _held = new WriteQueue(numbers);
+        _deadlines = new(path.Settings.Group, path.Core, path.Random, path.Applier, path.Intake, _held, numbers)
+        {
+            Awaited = "a transaction that holds the write lock",
+        };
+        _barrier = new WriteBarrier(path.Core, path.Apply, path.Appended, queue);
+    }
+
+    /// <summary>Whether a transaction holds or awaits the lock, so that delaying a write delays everyone.</summary>
+    internal bool IsInUse => _holder is not null || _waiters.Count > 0;
+
+    internal Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>The current state. Thread-safe, but the values may be from different turns.</summary>
+    internal WriteLockStatus Status
+    {
+        get
+        {
+            LockRequest? holder = _holder;
+            NodeId? node = holder is null ? null : holder.Peer ?? _path.Core.Id;
+            TimeSpan heldFor = holder is null ? default : _path.Services.Clock.Now - holder.GrantedAt;
+            return new WriteLockStatus(node, heldFor, _waiters.Count, _held.Count, _grants, _yields)
+            {
+                Holder = holder,
+            };
+        }
+    }
+
+    /// <summary>Returns whether a command is the holder's commit. Thread-safe.</summary>
+    internal bool IsHolders(ReadOnlyMemory<byte> command) => _holder?.Owns(_machine!.LockUseOf(command)) == true;
+
+    /// <summary>Queues a request of this node, which is lost unless this node is the leader. Thread-safe.</summary>
+    internal void Request(LockRequest request) =>
+        _path.Inbox.Post(_ => _waiters.Add(request), () => request.TryEnd(WriteLockState.Lost));
+
+    /// <summary>Finds a follower's request, and records that the follower is alive. Thread-safe.</summary>
+    /// <param name="received">The request as it was received.</param>
+    /// <param name="mayQueue">Whether to queue the request if its token is unknown.</param>
+    /// <exception cref="RejectedException">The group has stopped.</exception>
+    internal Task<LockRequest?> FindAsync(LockRequest received, bool mayQueue) =>
+        _path.Inbox.InvokeAsync<LockRequest?>(
+            (done, now) =>
+            {
+                LockRequest? known = _holder is { } holder && IsSame(holder) ? holder : _waiters.Find(IsSame);
+                if (known is null && mayQueue)
+                {
+                    _waiters.Add(known = received);
+                }
+
+                known?.HeardAt = now;
+                done.SetResult(known);
+
+                bool IsSame(LockRequest other) => other.Token == received.Token && other.Peer == received.Peer;
+            }
+        );
+
+    /// <summary>Releases the lock or leaves the queue. Thread-safe.</summary>
+    internal void Release(LockRequest request)
+    {
+        if (request.TryEnd(WriteLockState.Released))
+        {
+            _path.Inbox.Post(_ => _waiters.Remove(request));
+        }
+    }
+
+    /// <summary>Queues a check behind the writes that were admitted before the grant. Thread-safe.</summary>
+    internal void Check(LockRequest holder, CheckJob check) =>
+        _path.Inbox.Post(
+            _ =>
+            {
+                if (holder == _holder && _barrier.IsPending)
+                {
+                    _check = check;
+                }
+                else
+                {
+                    check.Abandon();
+                }
+            },
+            check.Abandon
+        );
+
+    /// <summary>Adds a write to the leader's queue, or holds the write until the holder has finished.</summary>
+    internal void Admit(QueuedWrite queued, Instant now)
+    {
+        // A fence must not overtake its write.
+        PendingWrite write = queued.Write;
+        if (_holder is not { } holder || write.Form is not (WriteForm.Command or WriteForm.Fence))
+        {
+            _queue.Add(queued);
+            return;
+        }
+
+        LockUse use = write.Form == WriteForm.Command ? _machine!.LockUseOf(write.Command) : default;
+        bool isHolders = holder.Owns(use);
+        if (!isHolders && !use.Bypasses)
+        {
+            Hold(queued);
+            return;
+        }
+
+        _queue.Add(queued);
+        if (isHolders && use.Bypasses)
+        {
+            // The time that a part takes to replicate doesn't count against the holder.
+            holder.Upload = use.Upload;
+            _barrier.Set();
+        }
+        else if (isHolders)
+        {
+            Pass(WriteLockState.Released, now);
+        }
+    }
+
+    /// <summary>Takes the lock from a holder that has ended or run out of time. Call before dispatching.</summary>
+    internal void Revoke(Instant now)
+    {
+        if (_holder is not { } holder)
+        {
+            return;
+        }
+
+        // A follower reports excused time late, so the difference can be negative.
+        TimeSpan excused = holder.Excused.Total;
+        _charged += _measured.IsCharging ? now - _measured.At - (excused - _measured.Excused) : default;
+        _charged = _charged > TimeSpan.Zero ? _charged : TimeSpan.Zero;
+        _measured = (now, excused, false);
+        if (holder.State != WriteLockState.Held || now >= SilentAt(holder))
+        {
+            Pass(WriteLockState.Lost, now);
+        }
+        else if (_charged >= holder.Limit)
+        {
+            _yields++;
+            Pass(WriteLockState.Yielded, now);
+        }
+    }
+
+    /// <summary>Grants a free lock, and reports the queue's progress to the holder. Call after appending.</summary>
+    /// <param name="isRunning">False while the pipeline drains.</param>
+    /// <param name="runner">The open executor's runner, if any.</param>
+    /// <param name="now">The current time.</param>
+    internal void Advance(bool isRunning, ExecutorRunner? runner, Instant now)
+    {
+        if ((_holder ?? TakeWaiter(now)) is not { } holder)
+        {
+            NextDeadline = Instant.Never;
+            return;
+        }
+
+        if (_barrier.TryPass(isRunning) is { } index)
+        {
+            holder.SetApplied(index);
+            AbandonCheck();
+        }
+        else if (_check is { IsDispatched: false } check && isRunning && runner is not null && _barrier.IsDispatched)
+        {
+            check.IsDispatched = true;
+            runner.Add(check);
+        }
+
+        if (_holder is null)
+        {
+            holder.Grant(_path.Core.Term, now);
+            _holder = holder;
+            _grants++;
+        }
+
+        _measured.IsCharging = !_barrier.IsPending && _waiters.Count + _held.Count > 0;
+        TimeSpan left = holder.Limit - _charged;
+        Instant yieldsAt = _measured.IsCharging ? now + (left > Resolution ? left : Resolution) : Instant.Never;
+        NextDeadline = Instant.Earlier(yieldsAt, SilentAt(holder));
+    }
+
+    /// <summary>Ends the held writes whose deadline has passed.</summary>
+    /// <returns>The next deadline.</returns>
+    internal Instant Expire(Instant now, bool isDraining) => _deadlines.Expire(now, isDraining);
+
+    /// <summary>Ends all requests, because this node doesn't act as the leader.</summary>
+    /// <returns>The held writes, in order.</returns>
+    internal PendingWrite[] Clear()
+    {
+        if (!Planted.LockOutlivesTerm)
+        {
+            _holder?.TryEnd(WriteLockState.Lost);
+            _holder = null;
+        }
+
+        AbandonCheck();
+        _waiters.ForEach(static waiter => waiter.TryEnd(WriteLockState.Lost));
+        _waiters.Clear();
+        NextDeadline = Instant.Never;
+        return _held.Count == 0 ? [] : _held.TakeAll();
+    }
+
+    private static Instant SilentAt(LockRequest request) =>
+        request.Peer is null
+            ? Instant.Never
+            : request.HeardAt + (request.Limit > SilenceMin ? request.Limit : SilenceMin);
+
+    private LockRequest? TakeWaiter(Instant now)
+    {
+        while (_waiters is [var next, ..])
+        {
+            _waiters.RemoveAt(0);
+            if (next.State == WriteLockState.Waiting && now < SilentAt(next))
+            {
+                (_charged, _measured) = (default, (now, next.Excused.Total, false));
+                _barrier.Set();
+                return next;
+            }
+
+            next.TryEnd(WriteLockState.Lost);
+        }
+
+        return null;
+    }
+
+    // Held writes must leave room in the intake for the holder's commit.
+    private void Hold(QueuedWrite queued)
+    {
+        GroupSettings settings = _path.Settings;
+        long reserved = Math.Min(settings.CommandBytesMax + 1, settings.QueuedBytesMax / 2);
+        if (_held.Count == 0 || _path.Intake.QueuedBytes <= settings.QueuedBytesMax - reserved)
+        {
+            _held.Add(queued);
+            return;
+        }
+
+        _path.Intake.ReportOverload();
+        _path.Intake.Refuse(
+            queued.Write,
+            new OverloadedException(
+                $"Too many writes to {settings.Group} are waiting for a transaction that holds the write lock.",
+                WriteIntake.RetryAfter
+            )
+        );
+    }
+
+    // Frees the lock. The held writes get new timestamps, and precede the next holder.
+    private void Pass(WriteLockState state, Instant now)
+    {
+        _holder!.TryEnd(state);
+        _holder = null;
+        AbandonCheck();
+        if (_held.Count == 0)
+        {
+            return;
+        }
+
+        (long wall, long session) = (_path.Deferral.TimeForEntries(now), _path.Apply.Sessions.NowLeading(now));
+        foreach (PendingWrite write in _held.TakeAll())
+        {
+            _queue.Add(new QueuedWrite(write, wall, _path.Random.NextUInt64(), session));
+        }
+    }
+
+    private void AbandonCheck()
+    {
+        _check?.Abandon();
+        _check = null;
+    }
+}

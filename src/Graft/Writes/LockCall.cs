@@ -1,0 +1,86 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>A follower's call of <see cref="CallMethod.WriteLock"/>. Repeating a call has no further effect.</summary>
+/// <remarks>
+/// <code>
+/// request:  state u8 · token u64 · limit, 100 ns, u64 · excused time, 100 ns, u64
+/// response: state u8 · index u64
+/// </code>
+/// </remarks>
+internal static class LockCall
+{
+    /// <summary>Encodes a request. Its state asks the leader to queue, renew or release it.</summary>
+    internal static byte[] Encode(LockRequest request)
+    {
+        byte[] body = new byte[1 + (3 * sizeof(ulong))];
+        var writer = new WireWriter(body);
+        writer.Write((byte)request.State);
+        writer.Write(request.Token);
+        writer.Write((ulong)request.Limit.Ticks);
+        writer.Write((ulong)request.Excused.Total.Ticks);
+        return body;
+    }
+
+    /// <summary>Decodes a response; null if the call failed.</summary>
+    internal static (WriteLockState State, LogIndex Index)? ReadReply(CallReply reply)
+    {
+        var reader = new WireReader(reply.Body.Span);
+        (var state, var index) = ((WriteLockState)reader.ReadByte(), new LogIndex(reader.ReadUInt64()));
+        return reply.Status == ReplyStatus.Done && !reader.HasFailed ? (state, index) : null;
+    }
+
+    /// <summary>Serves a call. A grant is reported only when the earlier writes have been applied.</summary>
+    /// <exception cref="RejectedException">The caller is not a member, or the request is malformed.</exception>
+    internal static async Task<byte[]> ServeAsync(GroupActor group, NodeClock clock, CallRequest call)
+    {
+        var reader = new WireReader(call.Body.Span);
+        (var asked, ulong token) = ((WriteLockState)reader.ReadByte(), reader.ReadUInt64());
+        (ulong limit, ulong excused) = (reader.ReadUInt64(), reader.ReadUInt64());
+        if (
+            reader.HasFailed
+            || Math.Max(limit, excused) > long.MaxValue / 4
+            || call.Caller.Node is not { } caller
+            || !group.View.Membership.Contains(caller)
+            || group.WriteLock is not { } writeLock
+        )
+        {
+            throw new RejectedException(
+                RejectReason.Malformed,
+                $"The call is not a valid request for the write lock from a member of {group.Id}."
+            );
+        }
+
+        var received = new LockRequest(token, new TimeSpan((long)limit), new ExcusedTime(clock.Time)) { Peer = caller };
+        received.Excused.RaiseTo(new TimeSpan((long)excused));
+        if (await writeLock.FindAsync(received, mayQueue: asked == WriteLockState.Waiting) is not { } request)
+        {
+            return EncodeReply(group.View.Role == Role.Leader ? WriteLockState.Yielded : WriteLockState.Lost, default);
+        }
+
+        request.Excused.RaiseTo(received.Excused.Total);
+        if (asked is not (WriteLockState.Waiting or WriteLockState.Held))
+        {
+            writeLock.Release(request);
+        }
+
+        if (!await clock.CompletesWithinAsync(request.Applied, WriteLock.RepeatInterval))
+        {
+            return EncodeReply(WriteLockState.Waiting, default);
+        }
+
+        await request.Granted;
+        return EncodeReply(request.State, request.Index);
+    }
+
+    private static byte[] EncodeReply(WriteLockState state, LogIndex index)
+    {
+        byte[] body = new byte[1 + sizeof(ulong)];
+        var writer = new WireWriter(body);
+        writer.Write((byte)state);
+        writer.Write(index.Value);
+        return body;
+    }
+}

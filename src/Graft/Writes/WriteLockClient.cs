@@ -1,0 +1,208 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Requests the write lock for this node's transactions, from whichever node is the leader.</summary>
+internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServices services) : IWriteLock
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan CallTimeout = 3 * WriteLock.RepeatInterval;
+
+    public Instant Now => group.Now;
+
+    public WriteLockStatus Status => own.Status;
+
+    private TimeProvider Time => services.Clock.Time;
+
+    public async Task<LockRequest> AcquireAsync(
+        ulong token,
+        TimeSpan limit,
+        ExcusedTime excused,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            CancellationToken leaderChanged = group.Reign;
+            GroupView view = group.View;
+            var request = new LockRequest(token, limit, excused)
+            {
+                Peer = view.Role == Role.Leader ? null : view.Leader,
+            };
+            try
+            {
+                await (
+                    request.Peer is null
+                        ? WaitHereAsync(request, cancellationToken)
+                        : WaitAtLeaderAsync(request, leaderChanged, cancellationToken)
+                );
+                if (await TryBeginAsync(request, cancellationToken))
+                {
+                    return request;
+                }
+            }
+            catch
+            {
+                Release(request);
+                throw;
+            }
+
+            // The read waits for the next leader, and lets a lagging follower catch up before it queues again.
+            Release(request);
+            await Task.Delay(RetryPause, Time, cancellationToken);
+            await group.ReadAsync(ReadConsistency.Linearizable, query: null, default, cancellationToken);
+        }
+    }
+
+    public async Task<bool> CheckAsync(LockRequest holder, ReadOnlyMemory<byte> command)
+    {
+        var check = new CheckJob(command);
+        own.Check(holder, check);
+        return await check.Passed;
+    }
+
+    public async Task<bool> CatchUpAsync(LockRequest holder)
+    {
+        await holder.Applied;
+        holder.IsBehind = false;
+        if (await TryPublishAsync(holder, CancellationToken.None))
+        {
+            return true;
+        }
+
+        Release(holder);
+        return false;
+    }
+
+    public void Release(LockRequest request)
+    {
+        if (request.Peer is null)
+        {
+            own.Release(request);
+        }
+        else if (request.TryEnd(WriteLockState.Released))
+        {
+            // If this call is lost, the leader drops the request for its silence.
+            services.Scheduler.Start(() => _ = CallAsync(request, CancellationToken.None));
+        }
+    }
+
+    private async Task WaitHereAsync(LockRequest request, CancellationToken cancellationToken)
+    {
+        own.Request(request);
+        await using (cancellationToken.UnsafeRegister(_ => own.Release(request), null))
+        {
+            await request.Granted;
+        }
+    }
+
+    private async Task WaitAtLeaderAsync(
+        LockRequest request,
+        CancellationToken leaderChanged,
+        CancellationToken cancellationToken
+    )
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leaderChanged, cancellationToken);
+        while (request.State == WriteLockState.Waiting && !either.IsCancellationRequested && !group.IsStopped)
+        {
+            switch (await CallAsync(request, either.Token))
+            {
+                case null:
+                    await Time.PauseAsync(RetryPause, either.Token);
+                    break;
+                case (WriteLockState.Held, var index):
+                    request.SetApplied(index);
+                    request.Grant(group.View.Term, Now);
+                    services.Scheduler.Start(() => _ = RenewAsync(request, leaderChanged));
+                    break;
+                case (not WriteLockState.Waiting, _):
+                    request.TryEnd(WriteLockState.Lost);
+                    break;
+            }
+        }
+    }
+
+    private Task<bool> TryBeginAsync(LockRequest request, CancellationToken cancellationToken)
+    {
+        request.IsBehind = !request.Applied.IsCompleted;
+        return TryPublishAsync(request, cancellationToken);
+    }
+
+    // Waits until this node has applied the request's index. The state machine commits its applied entries before any
+    // query. A node that makes no progress gives up the lock.
+    private async Task<bool> TryPublishAsync(LockRequest request, CancellationToken cancellationToken)
+    {
+        ReadConsistency level = request.Peer is null ? ReadConsistency.Local : ReadConsistency.AtLeast(request.Index);
+        TimeSpan timeout = request.Peer is null ? default : request.Limit;
+        while (request.State == WriteLockState.Held)
+        {
+            LogIndex before = group.View.Applied;
+            request.Excused.SetRunning(true);
+            try
+            {
+                await group.ReadAsync(level, query: null, timeout, cancellationToken, ask: static _ => default);
+                return request.State == WriteLockState.Held;
+            }
+            catch (GraftException)
+            {
+                if (group.View.Applied == before)
+                {
+                    return false;
+                }
+            }
+            finally
+            {
+                request.Excused.SetRunning(false);
+            }
+        }
+
+        return false;
+    }
+
+    // Reports the excused time often enough that the leader doesn't take the lock in between.
+    private async Task RenewAsync(LockRequest request, CancellationToken leaderChanged)
+    {
+        TimeSpan interval = WaitTime.Clamp(request.Limit / 5);
+        interval = interval < WriteLock.RepeatInterval ? interval : WriteLock.RepeatInterval;
+        await Time.PauseAsync(interval, leaderChanged);
+        while (request.State == WriteLockState.Held)
+        {
+            if (leaderChanged.IsCancellationRequested || group.IsStopped)
+            {
+                request.TryEnd(WriteLockState.Lost);
+            }
+            else if (await CallAsync(request, leaderChanged) is (> WriteLockState.Held and var state, _))
+            {
+                request.TryEnd(state);
+            }
+
+            await Time.PauseAsync(interval, leaderChanged);
+        }
+    }
+
+    private async Task<(WriteLockState State, LogIndex Index)?> CallAsync(
+        LockRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return LockCall.ReadReply(
+                await services.Peers.CallAsync(
+                    request.Peer!.Value,
+                    CallMethod.WriteLock,
+                    group.Id,
+                    LockCall.Encode(request),
+                    CallTimeout,
+                    cancellationToken
+                )
+            );
+        }
+        catch (Exception failure)
+            when (failure is CallException or OperationCanceledException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,395 @@
+#pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
+using Graft.Client;
+using Graft.Tests;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>The write lock in a cluster of the leader "a" and the followers "b" and "c".</summary>
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+public sealed class WriteLockTests
+{
+    private const string Read = "SELECT n FROM t WHERE id = 1";
+    private const string Add = "UPDATE t SET n = n + 1 WHERE id = 1";
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Flush = TimeSpan.FromMilliseconds(20);
+    private static readonly SqlTransactionOptions Locking = new() { TakesWriteLock = true };
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    [InlineData("abc")]
+    public void Concurrent_transactions_all_commit_beside_ordinary_writes(string nodes) =>
+        Play(
+            async (world, at) =>
+            {
+                TimeSpan began = world.World.Time.Elapsed;
+
+                await AllAsync(100, async i =>
+                {
+                    SqliteDatabase node = at(nodes.Substring(i % nodes.Length, 1));
+                    await IncrementAsync(await node.BeginAsync(Locking));
+                    await WriteAsync(node, $"{Add}; INSERT INTO item(body) VALUES (0)");
+                });
+
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, 400 * Flush);
+                Assert.Equal("200", await QueryAsync(at("a"), Read));
+                Assert.Equal(100, StatusOf(at("a")).Grants);
+            }
+        );
+
+    [Fact]
+    public void Independent_transactions_share_round_trips_and_their_checks_leave_no_trace() =>
+        Play(
+            static async (world, at) =>
+            {
+                await at("a").SetChangeRetentionAsync(ChangeRetention.Default);
+                TimeSpan began = world.World.Time.Elapsed;
+
+                await AllAsync(30, async i =>
+                {
+                    await using SqlTransaction transaction = await at("a").BeginAsync(Locking);
+                    await RunAsync(transaction, Add);
+                    await RunAsync(transaction, "INSERT INTO item(body) VALUES (zeroblob(5000))");
+                    if (i % 3 != 0)
+                    {
+                        await transaction.CommitAsync();
+                    }
+                });
+
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, 6 * Flush);
+                Assert.Equal("20", await QueryAsync(at("b"), Read));
+                Assert.Equal("20", await QueryAsync(at("b"), "SELECT count(*) FROM item"));
+                Assert.Equal("'ok'", await QueryAsync(at("b"), "PRAGMA integrity_check"));
+            }
+        );
+
+    [Theory]
+    [InlineData(Add, Read, "1")]
+    [InlineData("CREATE TABLE u AS SELECT 7", "SELECT * FROM u", "7")]
+    [InlineData("DELETE FROM t", "INSERT OR ROLLBACK INTO t VALUES (1, 5) RETURNING n", "5")]
+    [InlineData("VACUUM", Read, "0")]
+    public void A_holder_sees_the_writes_that_were_in_flight_at_the_grant(string write, string sql, string expected) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction first = await at("a").BeginAsync(Locking);
+                Task<SqlTransaction> waiting = at("a").BeginAsync(Locking).AsTask();
+                Task writing = WriteAsync(at("a"), write);
+                await world.World.DelayAsync(Flush);
+                await first.RollbackAsync();
+
+                SqlTransaction second = await waiting;
+                Assert.False(writing.IsCompleted);
+                string row = await RunAsync(second, "INSERT INTO item(body) VALUES (random()) RETURNING *");
+                Assert.Equal(expected, await RunAsync(second, sql));
+                await second.CommitAsync();
+
+                await writing;
+                Assert.Equal(row, await QueryAsync(at("b"), "SELECT * FROM item"));
+            }
+        );
+
+    [Fact]
+    public void A_holder_never_sees_a_write_that_is_lost_with_the_leadership() =>
+        Play(
+            static async (world, at) =>
+            {
+                await IncrementAsync(await at("a").BeginAsync(Locking));
+                SqlTransaction first = await at("a").BeginAsync(Locking);
+                Task<SqlTransaction> waiting = at("a").BeginAsync(Locking).AsTask();
+                await world.World.DelayAsync(Flush);
+                world.Silence("a");
+
+                Task lost = IncrementAsync(first);
+
+                Assert.Equal("1", await RunAsync(await waiting, Read));
+                await Assert.ThrowsAsync<UnknownOutcomeException>(() => lost);
+            }
+        );
+
+    [Fact]
+    public void Grants_are_in_order_and_a_write_waits_for_one_holder() =>
+        Play(
+            static async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                Task waiters = AllAsync(6, async i =>
+                {
+                    await world.World.DelayAsync(i * Flush);
+                    SqlTransaction transaction = await at(i % 2 == 0 ? "b" : "a").BeginAsync(Locking);
+                    await RunAsync(transaction, $"INSERT INTO item(body) VALUES ({i})");
+                    await transaction.CommitAsync();
+                });
+                await world.World.DelayAsync(Limit / 2);
+                Task writing = WriteAsync(at("c"), "INSERT INTO item(body) VALUES ('write')");
+                await world.World.DelayAsync(10 * Flush);
+                Assert.Equal((6, 1), (StatusOf(at("a")).Waiters, StatusOf(at("a")).HeldWrites));
+
+                await holder.RollbackAsync();
+                await waiters;
+                await writing;
+
+                string order = await QueryAsync(at("a"), "SELECT group_concat(body) FROM item");
+                Assert.Contains("write,0,1,2,3,4,5", order, StringComparison.Ordinal);
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_holder_yields_after_keeping_others_waiting_for_the_limit(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction holder = await BeginRemoteAsync(at(node), Limit);
+                await RunAsync(holder, Read);
+                await world.World.DelayAsync(2 * Limit);
+                TimeSpan began = world.World.Time.Elapsed;
+
+                await WriteAsync(at("a"), Add);
+
+                Assert.InRange(world.World.Time.Elapsed - began, Limit, Limit + (5 * Flush));
+                Assert.Equal(1, StatusOf(at("a")).Yields);
+                await world.World.DelayAsync(Limit);
+                await AssertConflictAsync(holder, "because it kept other writers waiting");
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void The_time_in_which_a_holder_writes_does_not_count(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction holder = await at(node).BeginAsync(Locking);
+                Task<SqlTransaction> waiting = at("c").BeginAsync(Locking).AsTask();
+
+                at(node).Machine.Transactions.Find(holder.Id)!.WriteLock!.Excused.SetRunning(true);
+                await world.World.DelayAsync(3 * Limit);
+
+                Assert.False(waiting.IsCompleted);
+                await IncrementAsync(holder);
+                await IncrementAsync(await waiting);
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_wait_that_times_out_has_done_nothing_and_can_be_repeated(string node) =>
+        Play(
+            async (_, at) =>
+            {
+                TimeSpan timeout = Limit / 5;
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                SqlTransaction waiter = await BeginRemoteAsync(at(node), timeout);
+
+                TransactionRefusedException busy = await Assert.ThrowsAsync<TransactionRefusedException>(() =>
+                    RunAsync(waiter, Add)
+                );
+                await Assert.ThrowsAsync<TransactionRefusedException>(async () =>
+                    await at(node).BeginAsync(Locking, timeout)
+                );
+                RejectedException held = await Assert.ThrowsAsync<RejectedException>(async () =>
+                    await at("a").ExecuteAsync(TestDatabase.Request(Add), new WriteOptions { Timeout = timeout })
+                );
+
+                Assert.Equal((ResultCode.Busy, 0), (busy.Failure.Code, StatusOf(at("a")).Waiters));
+                Assert.Contains("write lock", held.Message, StringComparison.Ordinal);
+                await IncrementAsync(holder);
+                await IncrementAsync(waiter);
+                Assert.Equal("2", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Fact]
+    public void Waiters_ask_the_next_leader_and_the_holder_continues_optimistically() =>
+        Play(
+            static async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                Task waiters = AllAsync(6, async i =>
+                    await IncrementAsync(await at("abc".Substring(i % 3, 1)).BeginAsync(Locking))
+                );
+                Task writing = WriteAsync(at("a"), Add);
+                await world.World.DelayAsync(Flush);
+                TimeSpan began = world.World.Time.Elapsed;
+
+                await at("a").Group.TransferLeadershipAsync();
+                await waiters;
+                await writing;
+
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, Limit / 2);
+                await AssertConflictAsync(holder, "because the leader changed");
+                Assert.Equal("7", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Fact]
+    public void A_follower_that_vanishes_costs_the_limit_only_once() =>
+        Play(
+            static async (world, at) =>
+            {
+                await at("b").BeginAsync(Locking);
+                Task waiters = AllAsync(5, _ =>
+                    Assert.ThrowsAsync<ReadFailedException>(async () => await at("b").BeginAsync(Locking))
+                );
+                await world.World.DelayAsync(Limit / 2);
+                TimeSpan began = world.World.Time.Elapsed;
+
+                world.Silence("b");
+                await IncrementAsync(await at("a").BeginAsync(Locking));
+
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, Limit + (5 * Flush));
+                await waiters;
+            }
+        );
+
+    [Fact]
+    public void A_commit_that_is_sent_in_parts_keeps_the_lock_until_its_end() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqlTransaction holder = await at("b").BeginAsync(Locking);
+                Task writing = WriteAsync(at("a"), Add);
+
+                await RunAsync(holder, $"INSERT INTO item(body) VALUES ('{new string('x', 700_000)}')");
+                await IncrementAsync(holder);
+
+                await writing;
+                Assert.Equal(("2", 0L), (await QueryAsync(at("a"), Read), StatusOf(at("a")).Yields));
+            }
+        );
+
+    [Fact]
+    public void InTransactionAsync_takes_the_lock_after_a_conflict() =>
+        Play(
+            static async (world, at) =>
+            {
+                var writes = new List<Task>();
+
+                int attempts = await at("b")
+                    .InTransactionAsync(async transaction =>
+                    {
+                        writes.Add(WriteAsync(at("a"), Add));
+                        await world.World.DelayAsync(Limit / 5);
+                        await IncrementAsync(transaction);
+                        return writes.Count;
+                    });
+
+                await writes[^1];
+                Assert.Equal((2, "3"), (attempts, await QueryAsync(at("a"), Read)));
+            }
+        );
+
+    [Fact]
+    public void Nothing_locks_if_it_is_read_only_or_the_setting_is_zero() =>
+        Play(
+            static async (_, at) =>
+            {
+                await at("a").BeginAsync(Locking with { IsReadOnly = true });
+                await at("a").BeginAsync(Locking with { User = "nobody" });
+                await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, TimeSpan.Zero);
+
+                SqlTransaction transaction = await at("b").BeginAsync(Locking);
+                await WriteAsync(at("a"), Add);
+
+                Assert.Equal(0, StatusOf(at("a")).Grants);
+                await AssertConflictAsync(transaction, "graft configuration set write-lock=5s");
+            }
+        );
+
+    [Fact]
+    public void A_client_begins_a_locking_transaction_on_the_leader() =>
+        Play(
+            static async (world, at) =>
+            {
+                var seams = new ClientSeams
+                {
+                    Network = world.Network.At("client"),
+                    Time = world.World.Time,
+                    Seed = 7,
+                };
+                await using var client = new GraftClient(new ClientOptions { Seeds = [MemoryCluster.At("b")] }, seams);
+
+                await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
+                    (query, level, cancellation) => client.QueryAsync(query, level, Limit, cancellation),
+                    (command, cancellation) => client.WriteAsync(command, Limit, cancellation),
+                    Locking
+                );
+
+                Assert.Equal(world.Nodes["a"].Id, StatusOf(at("a")).HolderNode);
+            }
+        );
+
+    private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
+        ClusterTests.Play(
+            async (world, at) =>
+            {
+                world.FlushTime = static _ => Flush;
+                world.Configure = static (_, options) =>
+                    (options.CommandBytesMax, options.SegmentBytes, options.LogCacheBytes) = (
+                        600 << 10,
+                        8 << 20,
+                        8 << 20
+                    );
+                await world.StartThreeAsync();
+                Dictionary<string, SqliteDatabase> nodes = world.Nodes.Keys.ToDictionary(static name => name, at);
+                await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, Limit);
+                await WriteAsync(
+                    at("a"),
+                    "CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0); "
+                        + "CREATE TABLE item(id INTEGER PRIMARY KEY AUTOINCREMENT, body)"
+                );
+                await story(world, name => nodes[name]);
+            }
+        );
+
+    private static WriteLockStatus StatusOf(SqliteDatabase node) => node.Machine.Transactions.WriteLock!.Status;
+
+    private static async Task AllAsync(int count, Func<int, Task> start)
+    {
+        foreach (Task task in Enumerable.Range(0, count).Select(start).ToArray())
+        {
+            await task;
+        }
+    }
+
+    private static ValueTask<SqlTransaction> BeginRemoteAsync(SqliteDatabase node, TimeSpan timeout) =>
+        SqlTransaction.BeginAsync(
+            (query, level, cancellation) => node.Group.QueryAsync(query, level, timeout, cancellation),
+            (command, cancellation) => node.Group.WriteAsync(command, default, cancellation),
+            Locking with
+            {
+                IsDeferred = true,
+            }
+        );
+
+    private static async Task IncrementAsync(SqlTransaction transaction)
+    {
+        await RunAsync(transaction, $"UPDATE t SET n = {await RunAsync(transaction, Read)} + 1 WHERE id = 1");
+        await RunAsync(transaction, "INSERT INTO item(body) VALUES (1)");
+        await transaction.CommitAsync();
+    }
+
+    private static async Task AssertConflictAsync(SqlTransaction transaction, string cause)
+    {
+        Exception conflict = await Assert.ThrowsAsync<TransactionConflictException>(() => IncrementAsync(transaction));
+        Assert.Contains(cause, conflict.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task<string> RunAsync(SqlTransaction transaction, string sql)
+    {
+        SqlAnswer answer = await transaction.ExecuteAsync(TestDatabase.Request(sql));
+        Assert.Null(answer.FirstFailure);
+        return TestDatabase.Text(answer);
+    }
+
+    private static async Task WriteAsync(SqliteDatabase node, string sql) =>
+        Assert.Null((await node.ExecuteAsync(TestDatabase.Request(sql))).Answer.FirstFailure);
+
+    private static async Task<string> QueryAsync(SqliteDatabase node, string sql) =>
+        TestDatabase.Text((await node.QueryAsync(new SqlQuery([new SqlStatement(sql)]))).Answer);
+}
