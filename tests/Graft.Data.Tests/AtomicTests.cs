@@ -147,7 +147,10 @@ public sealed class AtomicTests(SharedServer server)
         await using GraftConnection one = server.Open();
         await using GraftConnection other = server.Open();
         one.Run("CREATE TABLE disputed(n); INSERT INTO disputed VALUES (1)");
-        await using GraftTransaction transaction = await one.BeginTransactionAsync(cancellation);
+        await using GraftTransaction transaction = await one.BeginTransactionAsync(
+            System.Data.IsolationLevel.Snapshot,
+            cancellation
+        );
         Assert.Equal(1L, one.Ask("SELECT n FROM disputed"));
         one.Run("UPDATE disputed SET n = 2");
         other.Run("UPDATE disputed SET n = 3");

@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Graft.TestServer;
 
 [assembly: AssemblyFixture(typeof(Graft.Data.Tests.SharedServer))]
@@ -11,8 +12,14 @@ public sealed class SharedServer : IAsyncLifetime
 
     public string ConnectionString => _server!.ConnectionString;
 
-    public async ValueTask InitializeAsync() =>
-        _server = await GraftTestServer.StartAsync(cancellation: TestContext.Current.CancellationToken);
+    public async ValueTask InitializeAsync()
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        _server = await GraftTestServer.StartAsync(cancellation: cancellation);
+
+        // The tests run in parallel, so one test's open transaction must not delay the others.
+        await _server.Server.Database.SetClusterSettingAsync(ClusterSetting.WriteLock, default, default, cancellation);
+    }
 
     public ValueTask DisposeAsync() => _server!.DisposeAsync();
 

@@ -11,6 +11,10 @@ public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
     public async Task The_javascript_client_works_unchanged() =>
         await AssertAsync("LibsqlJs", "check.mjs", static address => [address]);
 
+    [Fact]
+    public async Task Concurrent_write_transactions_commit_without_a_retry() =>
+        await AssertAsync("LibsqlJs", "counter.mjs", static address => [address]);
+
     /// <summary>No acknowledged write is lost, and no retry is applied twice.</summary>
     [Fact]
     public async Task Transactions_continue_after_the_leader_is_lost()

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using System.Text.Json;
@@ -12,6 +13,33 @@ namespace Graft.EntityFrameworkCore.Tests;
 public sealed class RetryTests(SharedServer server)
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Concurrent_transactions_need_no_retry()
+    {
+        await using Shop shop = server.CreateShop();
+        shop.Add(new Customer { Name = "ann" });
+        await shop.SaveChangesAsync(Cancellation);
+        TimeSpan limit = TimeSpan.FromMinutes(10);
+
+        int[] versions = await server.WithWriteLockAsync(limit, () =>
+            Task.WhenAll(Enumerable.Range(0, 100).Select(_ => IncrementAsync()))
+        );
+
+        Assert.Equal(Enumerable.Range(1, 100), versions.Order());
+
+        async Task<int> IncrementAsync()
+        {
+            await using Shop own = server.OpenShop();
+            own.Database.SetCommandTimeout(limit);
+            await using IDbContextTransaction transaction = await own.Database.BeginTransactionAsync(Cancellation);
+            Customer ann = await own.Customers.SingleAsync(Cancellation);
+            ann.Version++;
+            await own.SaveChangesAsync(Cancellation);
+            await transaction.CommitAsync(Cancellation);
+            return ann.Version;
+        }
+    }
 
     [Fact]
     public async Task A_conflicting_transaction_is_retried_if_retries_are_enabled()
@@ -47,21 +75,21 @@ public sealed class RetryTests(SharedServer server)
         await using Shop other = server.OpenShop();
         int attempts = 0;
 
-        int version = await shop.Database.InTransactionAsync(
-            async cancellation =>
-            {
-                Customer ann = await shop.Customers.SingleAsync(cancellation);
-                if (attempts++ == 0)
+        int version = await server.WithWriteLockAsync(TimeSpan.Zero, () => shop.Database.InTransactionAsync(
+                async cancellation =>
                 {
-                    await AddTenAsync(other, cancellation);
-                }
+                    Customer ann = await shop.Customers.SingleAsync(cancellation);
+                    if (attempts++ == 0)
+                    {
+                        await AddTenAsync(other, cancellation);
+                    }
 
-                ann.Version++;
-                await shop.SaveChangesAsync(cancellation);
-                return ann.Version;
-            },
-            Cancellation
-        );
+                    ann.Version++;
+                    await shop.SaveChangesAsync(cancellation);
+                    return ann.Version;
+                },
+                Cancellation
+            ));
 
         Assert.Equal((2, 11), (attempts, version));
     }
@@ -133,7 +161,10 @@ public sealed class RetryTests(SharedServer server)
     private static async Task AddOneAsync(Shop shop, Shop? other, CancellationToken cancellation)
     {
         shop.ChangeTracker.Clear();
-        await using IDbContextTransaction transaction = await shop.Database.BeginTransactionAsync(cancellation);
+        await using IDbContextTransaction transaction = await shop.Database.BeginTransactionAsync(
+            IsolationLevel.Snapshot,
+            cancellation
+        );
         Customer ann = await shop.Customers.SingleAsync(cancellation);
         if (other is not null)
         {

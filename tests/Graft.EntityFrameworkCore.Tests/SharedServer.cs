@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Graft.TestServer;
 using Microsoft.EntityFrameworkCore;
 
@@ -19,6 +20,22 @@ public sealed class SharedServer : IAsyncLifetime
         _server = await GraftTestServer.StartAsync(cancellation: TestContext.Current.CancellationToken);
 
     public ValueTask DisposeAsync() => _server!.DisposeAsync();
+
+    /// <summary>Runs work with another value of the cluster's <c>write-lock</c> setting.</summary>
+    internal async Task<T> WithWriteLockAsync<T>(TimeSpan limit, Func<Task<T>> work)
+    {
+        SqliteDatabase database = _server!.Server.Database;
+        TimeSpan before = database.GetClusterSetting(ClusterSetting.WriteLock);
+        await database.SetClusterSettingAsync(ClusterSetting.WriteLock, limit, default, CancellationToken.None);
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            await database.SetClusterSettingAsync(ClusterSetting.WriteLock, before, default, CancellationToken.None);
+        }
+    }
 
     /// <summary>Empties the database, creates the shop's tables and returns a context.</summary>
     internal Shop CreateShop(Action<DbContextOptionsBuilder>? more = null)

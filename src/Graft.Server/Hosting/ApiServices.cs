@@ -57,7 +57,7 @@ internal sealed class ApiServices : IAsyncDisposable
         }
 
         Hrana = new HranaResources(
-            (client, lease) => new LibsqlConnection(database, client.Caller, client.Asker, lease),
+            (client, lease) => new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter),
             database,
             _bodies,
             _responses,

@@ -6,5 +6,8 @@ namespace Graft.Server;
 /// <param name="Share">The key for sharing the node's memory fairly.</param>
 internal sealed record HranaClient(Caller Caller, (string User, string Address) Asker, string Share)
 {
+    /// <summary>Set for a stream on a WebSocket.</summary>
+    internal ILockWaiter? Waiter { get; init; }
+
     internal static HranaClient Of(RequestContext exchange) => new(exchange.Caller, exchange.Asker, exchange.Share);
 }

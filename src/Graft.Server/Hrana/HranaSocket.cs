@@ -19,8 +19,6 @@ internal sealed class HranaSocket(
     bool isProtobuf
 ) : IAsyncDisposable
 {
-    // Backpressure: stop reading from the socket while this many requests are outstanding.
-    private const int OutstandingMax = 128;
     private const int ChunkBytes = 16 * 1024;
 
     // RFC 6455, section 5.5: a control frame carries at most 125 bytes, two of which are the close code.
@@ -34,14 +32,12 @@ internal sealed class HranaSocket(
         exchange.Aborted
     );
     private readonly CancellationTokenSource _helloTimeout = new(UnauthenticatedLimits.TimeMax);
-    private readonly SemaphoreSlim _outstanding = new(OutstandingMax);
+    private readonly SocketPermits _outstanding = new();
     private readonly SemaphoreSlim _sending = new(1);
-    private readonly Lock _gate = new();
     private HranaClient? _client;
     private volatile CommandSender? _sender;
     private string? _slotOwner;
     private SocketStreams? _streams;
-    private Task? _drained;
     private Exception? _failure;
 
     private WebSocketMessageType MessageType => isProtobuf ? WebSocketMessageType.Binary : WebSocketMessageType.Text;
@@ -67,7 +63,7 @@ internal sealed class HranaSocket(
             {
                 // This node's copy of the accounts is no longer current. Requests in progress complete before the
                 // socket closes.
-                await DrainAsync();
+                await _outstanding.DrainAsync();
                 await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, unavailable.Message);
             }
             catch (Exception exception) when (exception is OperationCanceledException or WebSocketException)
@@ -87,7 +83,7 @@ internal sealed class HranaSocket(
     public async ValueTask DisposeAsync()
     {
         await _aborted.CancelAsync();
-        await DrainAsync();
+        await _outstanding.DrainAsync();
         await (_streams?.DisposeAsync() ?? ValueTask.CompletedTask);
         resources.Sockets.Release(_slotOwner ?? "", _slotOwner is null ? 0 : 1);
         _aborted.Dispose();
@@ -100,26 +96,9 @@ internal sealed class HranaSocket(
     // node.
     private async Task StopAsync()
     {
-        await DrainAsync();
+        await _outstanding.DrainAsync();
         await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "this node is stopping");
         await _aborted.CancelAsync();
-    }
-
-    private Task DrainAsync()
-    {
-        lock (_gate)
-        {
-            return _drained ??= AcquireAllPermitsAsync();
-        }
-    }
-
-    // Acquires every permit, so that no new request can start.
-    private async Task AcquireAllPermitsAsync()
-    {
-        for (int i = 0; i < OutstandingMax; i++)
-        {
-            await _outstanding.WaitAsync(CancellationToken.None);
-        }
     }
 
     // Waits with a zero-byte read, so an idle socket holds no buffer.
@@ -136,7 +115,7 @@ internal sealed class HranaSocket(
             return false;
         }
 
-        await _outstanding.WaitAsync(_aborted.Token);
+        await _outstanding.AcquireAsync(_aborted.Token);
         RequestMemoryLease? lease = resources.RequestLeaseFor(_client?.Share ?? exchange.Share);
         try
         {
@@ -210,7 +189,7 @@ internal sealed class HranaSocket(
         try
         {
             (SocketStream? stream, Func<HranaWriter, ValueTask> respond) = streams.Take(request, message.Id, client);
-            Task running = RespondAsync(stream?.Last ?? Task.CompletedTask, respond, lease);
+            Task running = RespondAsync(stream, respond, lease);
             stream?.Last = running;
             return true;
         }
@@ -249,7 +228,7 @@ internal sealed class HranaSocket(
         _sender = caller!.Sender;
         exchange.Admit(caller with { GetSender = () => _sender });
         _client = HranaClient.Of(exchange);
-        _streams ??= new SocketStreams(resources, resources.TextsFor(_client), _aborted.Token);
+        _streams ??= new SocketStreams(resources, resources.TextsFor(_client), _outstanding, _aborted.Token);
         await SendAsync(static writer => writer.WriteHello(null));
     }
 
@@ -266,11 +245,16 @@ internal sealed class HranaSocket(
         return _slotOwner is not null;
     }
 
-    private async Task RespondAsync(Task before, Func<HranaWriter, ValueTask> respond, RequestMemoryLease lease)
+    private async Task RespondAsync(
+        SocketStream? stream,
+        Func<HranaWriter, ValueTask> respond,
+        RequestMemoryLease lease
+    )
     {
+        stream?.Permits.Count(1);
         try
         {
-            await before;
+            await (stream?.Last ?? Task.CompletedTask);
             using var output = new PooledBufferWriter();
             using HranaWriter writer = WriterTo(output);
             await respond(writer);
@@ -290,6 +274,7 @@ internal sealed class HranaSocket(
         finally
         {
             lease.Dispose();
+            stream?.Permits.Count(-1);
             _outstanding.Release();
         }
     }

@@ -6,9 +6,14 @@ namespace Graft.Server;
 /// <remarks>Requests are accepted in order, and those on different streams run concurrently.</remarks>
 /// <param name="resources">The resources shared by all streams.</param>
 /// <param name="texts">The stored SQL texts.</param>
+/// <param name="permits">The limit on outstanding requests.</param>
 /// <param name="aborted">Canceled when the client disconnects.</param>
-internal sealed class SocketStreams(HranaResources resources, HranaTexts texts, CancellationToken aborted)
-    : IAsyncDisposable
+internal sealed class SocketStreams(
+    HranaResources resources,
+    HranaTexts texts,
+    SocketPermits permits,
+    CancellationToken aborted
+) : IAsyncDisposable
 {
     private const int StreamsMax = 1000;
 
@@ -131,7 +136,8 @@ internal sealed class SocketStreams(HranaResources resources, HranaTexts texts, 
             );
         }
 
-        if (!_streams.TryAdd(id, new SocketStream(new HranaStream(resources, client))))
+        var own = new StreamPermits(permits);
+        if (!_streams.TryAdd(id, new SocketStream(new HranaStream(resources, client with { Waiter = own }), own)))
         {
             throw StreamError($"stream {id} is already open");
         }
@@ -142,7 +148,8 @@ internal sealed class SocketStreams(HranaResources resources, HranaTexts texts, 
 
 /// <summary>A stream on a WebSocket.</summary>
 /// <param name="stream">The underlying stream.</param>
-internal sealed class SocketStream(HranaStream stream) : IAsyncDisposable
+/// <param name="permits">Counts the stream's outstanding requests.</param>
+internal sealed class SocketStream(HranaStream stream, StreamPermits permits) : IAsyncDisposable
 {
     private static readonly TimeSpan CloseWaitMax = TimeSpan.FromMilliseconds(50);
 
@@ -150,6 +157,8 @@ internal sealed class SocketStream(HranaStream stream) : IAsyncDisposable
     private TaskCompletionSource<bool>? _closesNext;
 
     internal HranaStream Stream => stream;
+
+    internal StreamPermits Permits => permits;
 
     /// <summary>Completes when the response to the most recently accepted request has been sent.</summary>
     internal Task Last { get; set; } = Task.CompletedTask;

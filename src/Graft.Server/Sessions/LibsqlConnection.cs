@@ -9,11 +9,12 @@ internal sealed class LibsqlConnection(
     ISqlDatabase database,
     Caller caller,
     (string User, string Address) asker,
-    ResponseMemoryLease? lease = null
+    ResponseMemoryLease? lease = null,
+    ILockWaiter? waiter = null
 ) : ISqlConnection
 {
     private readonly SqlConnection _connection = new(
-        new LocalBackend(database, caller, asker, lease),
+        new LocalBackend(database, caller, asker, lease, waiter),
         new ConnectionMemory { IsCarried = database.Machine is { CarriesConnections: true } }
     );
 

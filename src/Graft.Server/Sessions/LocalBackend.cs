@@ -7,11 +7,13 @@ namespace Graft.Server;
 /// <param name="caller">The user whose permissions apply.</param>
 /// <param name="asker">The client's user name and address. The node shares its resources fairly among these.</param>
 /// <param name="lease">The memory lease for query results. If null, their memory isn't accounted for.</param>
+/// <param name="waiter">Begins the transactions that take the write lock, if the transport must know.</param>
 internal sealed class LocalBackend(
     ISqlDatabase database,
     Caller caller,
     (string User, string Address) asker,
-    ResponseMemoryLease? lease
+    ResponseMemoryLease? lease,
+    ILockWaiter? waiter
 ) : ISqlBackend
 {
     /// <summary>SQLite's words for a write by another connection after the transaction began reading.</summary>
@@ -51,16 +53,13 @@ internal sealed class LocalBackend(
         return Authorize(RequiredPermission.Writing) ?? (await database.ExecuteOnceAsync(request, cancellation)).Answer;
     }
 
-    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
-        database.BeginAsync(
-            options with
-            {
-                User = caller.UserOfWrites,
-                Sender = caller.Sender,
-                Asker = asker,
-            },
-            cancellation
-        );
+    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
+    {
+        options = options with { User = caller.UserOfWrites, Sender = caller.Sender, Asker = asker };
+        return options.TakesWriteLock && waiter is not null
+            ? waiter.BeginAsync(database, options, cancellation)
+            : database.BeginAsync(options, cancellation);
+    }
 
     private SqlAnswer? Authorize(RequiredPermission needs) =>
         caller.Lacks(needs) is { } permission

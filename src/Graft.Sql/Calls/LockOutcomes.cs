@@ -9,7 +9,7 @@ internal static class LockOutcomes
         string? cause = outcome switch
         {
             LockOutcome.Off => "The cluster's write lock is off. To make transactions wait for each other, run "
-                + "graft configuration set write-lock=5s, which requires effects replication",
+                + $"{ClusterSetting.WriteLock.EnableCommand}, which requires effects replication",
             LockOutcome.Yielded => "The transaction lost the write lock because it kept other writers waiting for "
                 + "longer than the cluster's write-lock setting. Shorten the transaction, or raise the setting",
             LockOutcome.Lost => "The transaction lost the write lock because the leader changed or was unreachable",

@@ -36,7 +36,7 @@ public sealed class ClusterSetting
     public static ClusterSetting WriteLock { get; } =
         new(
             "write-lock",
-            initial: TimeSpan.Zero,
+            initial: TimeSpan.FromSeconds(5),
             max: TimeSpan.FromMinutes(10),
             whenOn: "a transaction loses the write lock once it has kept other writers waiting for this long",
             whenOff: "transactions take no write lock, and can conflict at commit"

@@ -61,13 +61,13 @@ async function check (url, others) {
 
 // Interactive transactions.
 async function checkTransactions (db) {
-  const first = await db.transaction('write')
+  const first = await db.transaction('deferred')
   const name = (await first.execute('SELECT name FROM old WHERE id = 1')).rows[0].name
   await first.execute({ sql: 'UPDATE old SET name = ? WHERE id = 1', args: [`${name}!`] })
   assert.equal((await first.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one!')
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one')
 
-  // A transaction doesn't block other writes. The data that it read has changed, so its commit fails.
+  // A deferred transaction that reads first takes no lock. The data that it read has changed, so its commit fails.
   await db.execute('UPDATE old SET name = \'eins\' WHERE id = 1')
   await assert.rejects(first.commit(), { code: 'SQLITE_BUSY' })
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'eins')

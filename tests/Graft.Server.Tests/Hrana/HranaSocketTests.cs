@@ -1,6 +1,7 @@
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Server.Tests;
@@ -244,6 +245,90 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
             await client.AskAsync(HttpMethod.Post, "/v2/pipeline", next, headers: first),
         ];
         Assert.Equal(["401", "410", "200"], answers.Select(static answer => answer[..3]));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Streams_that_wait_for_the_write_lock_leave_the_socket_to_the_holder(bool usesFollower)
+    {
+        const int Streams = 200;
+        await using SqliteServer leader = await StartLockingAsync(isAlone: !usesFollower);
+        await using SqliteServer? follower = usesFollower
+            ? await SqliteServer.StartAsync(leader, configure: TestServer.BeCalm)
+            : null;
+        using ClientWebSocket socket = await ConnectAsync(follower ?? leader, "hrana3");
+        await SendAsync(socket, Hello);
+        await ReceiveAsync(socket);
+
+        // Each stream has two requests outstanding while it waits. A request's ID is 10 * stream + step.
+        for (int stream = 1; stream <= Streams; stream++)
+        {
+            await SendAsync(socket, Request(10 * stream, $$"""{"type":"open_stream","stream_id":{{stream}}}"""));
+            await SendSqlAsync((10 * stream) + 1, "BEGIN IMMEDIATE");
+            await SendSqlAsync((10 * stream) + 2, "SELECT count(*) FROM t");
+            await SendSqlAsync((10 * stream) + 3, "SELECT n FROM t");
+        }
+
+        for (int left = 6 * Streams; left > 0; left--)
+        {
+            JsonNode response = await ReceiveAsync(socket);
+            Assert.Null(response["error"]?.ToJsonString());
+            if ((int)response["request_id"]! is var id && id % 10 == 3)
+            {
+                JsonNode read = response["response"]!["result"]!["rows"]![0]![0]!["value"]!;
+                await SendSqlAsync(id + 1, $"UPDATE t SET n = {read} + 1");
+                await SendSqlAsync(id + 2, "COMMIT");
+            }
+        }
+
+        Assert.Contains(
+            "[[200]]",
+            await leader.Client.GetAsync("/db/query?q=SELECT+n+FROM+t"),
+            StringComparison.Ordinal
+        );
+
+        Task SendSqlAsync(int id, string sql) =>
+            SendAsync(
+                socket,
+                Request(id, $$$"""{"type":"execute","stream_id":{{{id / 10}}},"stmt":{"sql":"{{{sql}}}"}}""")
+            );
+    }
+
+    [Fact]
+    public async Task Closing_a_socket_releases_the_write_lock()
+    {
+        await using SqliteServer server = await StartLockingAsync(isAlone: true);
+        using ClientWebSocket socket = await ConnectAsync(server, "hrana3");
+        string open = Request(1, """{"type":"open_stream","stream_id":1}""");
+        string[] messages = [Hello, open, Execute(2, """{"sql":"BEGIN"}"""), Execute(3, """{"sql":"DELETE FROM t"}""")];
+        foreach (string message in messages)
+        {
+            await SendAsync(socket, message);
+            await ReceiveAsync(socket);
+        }
+
+        string busy = await server.Client.PostAsync("/api/v1/transactions?lock&timeout=1ms", "");
+        socket.Abort();
+        string begun = await server.Client.PostAsync("/api/v1/transactions?lock&timeout=5m", "");
+
+        Assert.Equal(("503", "201"), (busy[..3], begun[..3]));
+        Assert.Contains("database is locked", busy, StringComparison.Ordinal);
+    }
+
+    // With the maximum limit, no holder yields on a slow machine.
+    private static async Task<SqliteServer> StartLockingAsync(bool isAlone)
+    {
+        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "The write lock requires effects.");
+        SqliteServer server = await SqliteServer.StartAsync(configure: isAlone ? null : TestServer.BeCalm);
+        await server.Client.PostAsync("/db/execute", """["CREATE TABLE t AS SELECT 0 AS n"]""");
+        await server.Server.Database.SetClusterSettingAsync(
+            ClusterSetting.WriteLock,
+            ClusterSetting.WriteLock.Max,
+            default,
+            Cancellation
+        );
+        return server;
     }
 
     private static string Request(int id, string request) =>

@@ -12,9 +12,11 @@ public sealed class SocketStreamsTests
         var budget = new MemoryBudget(1 << 20);
         var resources = new HranaResources((_, _) => connection, new NoDatabase(), budget, budget, new ServerOptions());
         var client = new HranaClient(Caller.Anybody, ("", ""), "one");
+        using var permits = new SocketPermits();
         await using var streams = new SocketStreams(
             resources,
             resources.TextsFor(client),
+            permits,
             TestContext.Current.CancellationToken
         );
         var text = new HranaText("CREATE TEMP TABLE parked AS SELECT * FROM t"u8.ToArray(), null);
