@@ -19,6 +19,8 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
 
     private TimeSpan CallTimeout => RunsScript() ? run.LongTimeout : default;
 
+    private TimeSpan TransactionTimeout => RunsScript() ? run.LongTimeout : run.WriteTimeout;
+
     /// <summary>Whether a statement can't run as part of a single request.</summary>
     internal static bool NeedsConnection(StatementInfo statement) =>
         statement.Kind == StatementKind.Savepoint || ConnectionPragmas.FlagOf(statement) == PragmaFlags.QueryOnly;
@@ -70,7 +72,7 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             || (!ResolvesTimeouts && request.Statements.Any(static each => LongRequests.ScansWholeTable(each.Sql)));
         WriteResult written = await SendAsync(
             SqlWire.Encode(request),
-            isLong ? run.LongTimeout : default,
+            isLong ? run.LongTimeout : run.WriteTimeout,
             cancellation
         );
         Index = written.Index.Value;
@@ -79,10 +81,10 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
 
     public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
         SqlTransaction.BeginAsync(
-            AskAsync,
+            (query, level, cancel) => client.QueryAsync(query, level, TransactionTimeout, cancel),
             async (command, cancel) =>
             {
-                WriteResult written = await client.WriteAsync(command, CallTimeout, cancel);
+                WriteResult written = await client.WriteAsync(command, TransactionTimeout, cancel);
                 Index = written.Index.Value;
                 return written;
             },

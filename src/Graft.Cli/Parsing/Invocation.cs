@@ -108,6 +108,11 @@ internal sealed class Invocation
     /// </summary>
     internal TimeSpan LongTimeout => OutageTimeout == Timeout ? Timeout : TimeSpan.FromMinutes(10);
 
+    /// <summary>
+    /// The timeout for SQL that may wait for the write lock. The default must outlast a holder that has stalled.
+    /// </summary>
+    internal TimeSpan WriteTimeout => OutageTimeout == Timeout ? Timeout : 2 * Timeout;
+
     /// <summary>The path of the cluster secret file, if specified.</summary>
     internal string? SecretFile { get; }
 

@@ -78,7 +78,7 @@ internal static class CommandVerb
                 ? [statement]
                 : [.. SqlScript.Split(statement.Sql).Select(sql => statement with { Sql = sql.Trim() })];
             var request = new SqlRequest(statements) { AllOrNothing = isAtomic, TimeLimit = limit };
-            TimeSpan timeout = LongRequests.ScansWholeTable(statement.Sql) ? run.LongTimeout : default;
+            TimeSpan timeout = LongRequests.ScansWholeTable(statement.Sql) ? run.LongTimeout : run.WriteTimeout;
             WriteResult written = await connection.CallAsync(
                 CallKind.Write,
                 (client, cancel) =>
