@@ -7,7 +7,7 @@ internal sealed record ChaosOptions
 {
     internal const string Usage = """
         usage: ./chaos [--layer run|start] [--minutes M] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
-                       [--released COMMIT] [--replication effects|statements] [--only TEXT]
+                       [--released COMMIT] [--replication effects|statements] [--only TEXT] [--disk MIB]
                ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                ./chaos --judge FILE
           Starts three machines as real processes, injects faults, and checks the history that the clients observed.
@@ -24,6 +24,8 @@ internal sealed record ChaosOptions
           --replication MODE with --layer start: what the cluster replicates (default: as in graft start). With
                              --released, effects starts with statements and switches after the upgrade
           --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
+          --disk MIB         with --layer start: give each node a disk of this size (at least 300) and 1 GiB of memory,
+                             and add requests that strain both. Requires namespaces. --only defaults to 'killed'
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --gigabytes N      compare a database of this size with one a tenth as large. Fails if a measurement grows
                              faster than the data. Each of four nodes needs six times this size in disk space
@@ -70,6 +72,9 @@ internal sealed record ChaosOptions
     /// <summary>Restricts faults to those whose names contain this string.</summary>
     internal string Only { get; private init; } = "";
 
+    /// <summary>The size of each node's disk in MiB; null for no limits on disk and memory.</summary>
+    internal int? DiskMegabytes { get; private init; }
+
     /// <summary>The size of the database to measure; null for no measurement.</summary>
     internal DatabaseSize? Size { get; private init; }
 
@@ -89,6 +94,7 @@ internal sealed record ChaosOptions
         + string.Create(CultureInfo.InvariantCulture, $" --seed {Seed}")
         + (Released is null ? "" : $" --released {Released}")
         + (Replication is null ? "" : $" --replication {Replication}")
+        + (DiskMegabytes is null ? "" : $" --disk {DiskMegabytes}")
         + (Only.Length == 0 ? "" : $" --only '{Only}'")
         + (HasNamespaces is { } has ? $" --network {(has ? "namespaces" : "loopback")}" : "");
 
@@ -124,6 +130,12 @@ internal sealed record ChaosOptions
                 {
                     Rows = rows,
                 },
+                "--disk"
+                    when int.TryParse(value, CultureInfo.InvariantCulture, out int disk)
+                        && disk is >= 300 and <= 1 << 20 => options with
+                {
+                    DiskMegabytes = disk,
+                },
                 "--judge" => options with { Judged = value },
                 "--released" when value.All(char.IsAsciiLetterOrDigit) => options with { Released = value },
                 "--replication" when value is "effects" or "statements" => options with { Replication = value },
@@ -132,6 +144,7 @@ internal sealed record ChaosOptions
                 "--layer"
                 or "--minutes"
                 or "--seed"
+                or "--disk"
                 or "--network"
                 or "--released"
                 or "--replication"
@@ -149,6 +162,20 @@ internal sealed record ChaosOptions
         if (options.Replication is not null && options.Layer != "start")
         {
             throw new FormatException("--replication requires --layer start.");
+        }
+
+        if (options.DiskMegabytes is not null)
+        {
+            options = options
+                is { Layer: "start", Released: null, Replication: not "statements", HasNamespaces: not false }
+                ? options with
+                {
+                    HasNamespaces = true,
+                    Only = options.Only.Length > 0 ? options.Only : "killed",
+                }
+                : throw new FormatException(
+                    "--disk requires --layer start, namespaces and effects replication, and excludes --released."
+                );
         }
 
         if (options.Gigabytes is not null && options.Layer.Length > 0)

@@ -4,10 +4,9 @@ namespace Graft.Chaos;
 
 /// <summary>Puts a machine's data on a small file system of its own, which can be filled.</summary>
 /// <param name="machine">The machine. It must not have been started yet.</param>
-internal sealed class SmallDisk(Machine machine)
+/// <param name="megabytes">The size in MiB.</param>
+internal sealed class SmallDisk(Machine machine, int megabytes = 256)
 {
-    private const string Size = "256m";
-
     private static readonly TimeSpan LongestFull = TimeSpan.FromSeconds(16);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
@@ -17,7 +16,7 @@ internal sealed class SmallDisk(Machine machine)
     internal Task MountAsync()
     {
         Directory.CreateDirectory(machine.Data);
-        return ShortCommand.RunAsync("mount", ["-t", "tmpfs", "-o", $"size={Size}", "tmpfs", machine.Data]);
+        return ShortCommand.RunAsync("mount", ["-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", machine.Data]);
     }
 
     /// <summary>Unmounts the file system and keeps its contents in the data directory.</summary>

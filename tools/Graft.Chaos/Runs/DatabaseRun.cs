@@ -19,6 +19,7 @@ internal sealed class DatabaseRun : LayerRun
     private readonly bool _hasLogins;
     private ClusterLogin? _login;
     private Rollout? _rollout;
+    private ResourcePressure? _pressure;
     private DatabaseFaults? _faults;
     private DatabaseClient[] _clients = [];
     private DatabaseClient? _judge;
@@ -89,10 +90,11 @@ internal sealed class DatabaseRun : LayerRun
         {
             HasReleased = _released is not null,
         };
-        await _faults.PrepareAsync(Root, Random.Fork());
+        _pressure = Options.DiskMegabytes is { } size ? new ResourcePressure(Machines, size, Timeline, Findings) : null;
+        await (_pressure?.PrepareAsync() ?? _faults.PrepareAsync(Root, Random.Fork()));
     }
 
-    protected override Task CleanAsync() => _faults?.CleanAsync() ?? Task.CompletedTask;
+    protected override Task CleanAsync() => _pressure?.CleanAsync() ?? _faults?.CleanAsync() ?? Task.CompletedTask;
 
     protected override async Task BeginAsync(CancellationToken cancellation)
     {
@@ -115,7 +117,8 @@ internal sealed class DatabaseRun : LayerRun
             return;
         }
 
-        if (_released is null && Options.Replication != "statements")
+        // Retained row changes would take the database beyond the size that the small disks are meant for.
+        if (_released is null && _pressure is null && Options.Replication != "statements")
         {
             if (await commands.EnableChangesAsync(cancellation) is { } off)
             {
@@ -156,7 +159,11 @@ internal sealed class DatabaseRun : LayerRun
     }
 
     protected override Task CallAsync(CancellationToken stop) =>
-        Task.WhenAll(_clients.Select(client => Task.Run(() => client.RunAsync(stop), CancellationToken.None)));
+        Task.WhenAll(
+            _clients
+                .Select(client => Task.Run(() => client.RunAsync(stop), CancellationToken.None))
+                .Append(StrainAsync(stop))
+        );
 
     protected override async Task<bool> AdvanceAsync(CancellationToken cancellation)
     {
@@ -199,6 +206,12 @@ internal sealed class DatabaseRun : LayerRun
 
     protected override async Task JudgeAsync(string when, CancellationToken cancellation)
     {
+        if (_pressure is not null)
+        {
+            using HttpDatabase database = NewHttp();
+            await _pressure.CheckAsync(database, when, cancellation);
+        }
+
         using CancellationTokenSource timeout = NewTimeout(cancellation);
         foreach ((string kind, string key, string sql) in DatabaseSchema.Whole)
         {
@@ -253,6 +266,7 @@ internal sealed class DatabaseRun : LayerRun
         return $"{writes} writes and {all[Operation.Ok].Count() - writes} reads succeeded, "
             + $"{all[Operation.Failed].Count()} "
             + $"failed, {all[Operation.Unknown].Count()} unknown"
+            + (_pressure is null ? "" : $"; {_pressure.Summary}")
             + (_subscribers is null ? "" : $"; {_subscribers.Summary}");
     }
 
@@ -261,6 +275,17 @@ internal sealed class DatabaseRun : LayerRun
         var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(RetryTimeout);
         return timeout;
+    }
+
+    private async Task StrainAsync(CancellationToken stop)
+    {
+        if (_pressure is not null)
+        {
+            using HttpDatabase writer = NewHttp();
+            using HttpDatabase reader = NewHttp();
+            await using GraftDataSource source = NewSource();
+            await _pressure.RunAsync(writer, reader, source, Commands, Random.Fork(), stop);
+        }
     }
 
     // A fault overlaps the switch, so the command may have to be repeated.
