@@ -144,6 +144,15 @@ public sealed class ReplicationTests : IDisposable
     }
 
     [Fact]
+    public void Doctor_warns_of_a_repair()
+    {
+        Checks checks = Check(new NodeVitals(), new NodeVitals { Repair = "page 7 was damaged" });
+
+        Assert.Equal((1, 0), (checks.Count(CheckLevel.Warn), checks.Count(CheckLevel.Fail)));
+        Assert.Contains("n1 has repaired damaged data", $"{checks}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Doctor_reports_damage_once_and_executor_faults_per_node()
     {
         var damaged = new NodeVitals { ReplicatesEffects = true, Damage = "page 7 is never used" };

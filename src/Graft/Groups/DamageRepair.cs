@@ -39,6 +39,7 @@ internal sealed class DamageRepair(
     // The newest snapshot at the time that no local snapshot was usable.
     private EntryId? _unusable;
     private EntryId _source;
+    private bool _hasDeletedLeftovers;
 
     /// <summary>The time of the next attempt.</summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
@@ -78,6 +79,7 @@ internal sealed class DamageRepair(
     {
         if (_cause is null)
         {
+            ConsiderLeftovers();
             return;
         }
 
@@ -97,6 +99,34 @@ internal sealed class DamageRepair(
                 inbox.Post(later => OnVerified(newest, valid, wrongUpTo, later));
             });
         }
+    }
+
+    // A state that was rebuilt at startup leaves the damaged files for diagnosis, but only until writes need the space.
+    private void ConsiderLeftovers()
+    {
+        if (
+            _hasDeletedLeftovers
+            || services.Disk.Pressure == DiskPressure.None
+            || apply is not { Halted: null, IsRestoring: false }
+            || apply.Applied < applier.ReplayedThrough
+            || applier.OnDisk is not IRepairableStateMachine machine
+        )
+        {
+            return;
+        }
+
+        _hasDeletedLeftovers = true;
+        services.Lane.Post(() =>
+        {
+            try
+            {
+                machine.DeleteDamagedFiles();
+            }
+            catch (DiskException failure)
+            {
+                ReportNotice($"The files of a damaged state could not be deleted. {failure.Message}");
+            }
+        });
     }
 
     private void BackOff(Instant now) =>

@@ -15,7 +15,7 @@ internal interface IRepairableStateMachine : IDiskStateMachine
     /// </summary>
     ValueTask BeginRepairAsync();
 
-    /// <summary>Deletes the files that were set aside, if there are any.</summary>
+    /// <summary>Deletes the files that were set aside, if there are any. Called from any thread.</summary>
     void DeleteDamagedFiles();
 
     /// <summary>Called when the committed state has caught up with the discarded one.</summary>

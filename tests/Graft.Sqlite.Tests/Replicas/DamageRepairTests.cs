@@ -9,6 +9,7 @@ namespace Graft.Sqlite.Tests;
 [Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class DamageRepairTests
 {
+    private const long DiskBytes = 1 << 30;
     private const string Insert = "INSERT INTO t VALUES (randomblob(30000))";
 
     private static readonly CancellationToken None = CancellationToken.None;
@@ -17,6 +18,7 @@ public sealed class DamageRepairTests
     private readonly Dictionary<string, SimulatedDisk> _disks = [];
     private readonly Dictionary<string, SqliteStateMachine> _machines = [];
     private MemoryCluster _cluster = null!;
+    private long _freeBytes = DiskBytes;
 
     [Theory]
     [InlineData(ReplicationMode.Effects, 1, "a", false)]
@@ -83,6 +85,22 @@ public sealed class DamageRepairTests
         });
 
     [Fact]
+    public void Damaged_files_that_a_restart_left_are_deleted_when_space_is_low() =>
+        Play(ReplicationMode.Effects, 1, async () =>
+        {
+            await DamageAsync("a");
+            await _cluster.StopAsync("a");
+            await _cluster.StartAsync("a");
+            Assert.Equal(1, await CountAsync("a"));
+            Assert.Contains(_disks["a"].VisibleFiles, Pages.StoreNames.IsFailed);
+
+            _freeBytes = DiskBytes / 100;
+            await DelayAsync(10_000);
+
+            Assert.DoesNotContain(_disks["a"].VisibleFiles, Pages.StoreNames.IsFailed);
+        });
+
+    [Fact]
     public void Repeated_repairs_back_off() => Play(ReplicationMode.Effects, 1, async () =>
         {
             List<int> seconds = [];
@@ -124,7 +142,12 @@ public sealed class DamageRepairTests
         MemoryCluster.Play(async cluster =>
         {
             (_cluster, cluster.TrailingEntries) = (cluster, 0);
-            cluster.ChangeSeams = (name, seams) => seams with { Disk = _disks[name] };
+            cluster.ChangeSeams = (name, seams) =>
+                seams with
+                {
+                    Disk = _disks[name],
+                    MeasureDisk = () => new(_freeBytes, DiskBytes),
+                };
             cluster.Around = (name, _) =>
                 _machines[name] = new SqliteStateMachine(
                     new SqliteOptions
