@@ -7,9 +7,10 @@ public sealed partial class SqliteStateMachine : IRepairableStateMachine
 
     async ValueTask IRepairableStateMachine.BeginRepairAsync()
     {
+        bool isRetry = _services.IsRepairing;
         _services.IsRepairing = true;
         _replica?.LoseForks();
-        await _services.Writer.RunAsync(OpenEmpty);
+        await _services.Writer.RunAsync(() => OpenEmpty(isRetry));
     }
 
     void IRepairableStateMachine.DeleteDamagedFiles() => _services.Files.DeleteFailed();
@@ -17,12 +18,12 @@ public sealed partial class SqliteStateMachine : IRepairableStateMachine
     void IRepairableStateMachine.EndRepair() => _services.IsRepairing = false;
 
     // Start like a new node, because the newest snapshot may precede the switch to effects.
-    private void OpenEmpty()
+    private void OpenEmpty(bool isRetry)
     {
         _successor?.Dispose();
         (_successor, _isRestored, _keepsReplaced) = (null, false, false);
         _replica?.Dispose();
-        _services.Files.StartOver(_services.Options.TracksRebuild);
+        _services.Files.StartOver(_services.Options.TracksRebuild, isRetry);
         _replica = new StatementReplica(_services);
         _replica.Open();
     }

@@ -352,9 +352,15 @@ internal sealed class Generations
     /// <summary>Sets the closed current state aside, and starts a generation that has no file yet.</summary>
     /// <remarks>The name is new, because readers may still have the old file and its WAL open.</remarks>
     /// <param name="tracksRebuild">Whether to set <see cref="IsRebuilding"/>.</param>
-    internal void StartOver(bool tracksRebuild)
+    /// <param name="isRetry">Whether the state is a failed rebuild, which must not displace the original.</param>
+    internal void StartOver(bool tracksRebuild, bool isRetry)
     {
-        if (_disk.FileExists(NameOf(_current)))
+        if (isRetry)
+        {
+            DeleteReplaced();
+            FlushNames();
+        }
+        else if (_disk.FileExists(NameOf(_current)))
         {
             Fail();
         }

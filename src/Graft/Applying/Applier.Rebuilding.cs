@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 
 namespace Graft;
 
@@ -76,7 +77,7 @@ internal sealed partial class Applier
             await damaged.BeginRepairAsync();
             if (!rebuild.KeepsDamagedFiles)
             {
-                damaged.DeleteDamagedFiles();
+                DeleteDamagedFiles(damaged);
             }
         }
         else if (rebuild.FromNothing)
@@ -89,8 +90,21 @@ internal sealed partial class Applier
     {
         await CommitAsync(Applied);
         repaired.EndRepair();
-        repaired.DeleteDamagedFiles();
         _rebuilding = null;
+        DeleteDamagedFiles(repaired);
+    }
+
+    /// <summary>Deletes the files of a damaged state, and only reports a failure. Thread-safe.</summary>
+    internal void DeleteDamagedFiles(IRepairableStateMachine machine)
+    {
+        try
+        {
+            machine.DeleteDamagedFiles();
+        }
+        catch (DiskException failure)
+        {
+            _host.ReportNotice($"The files of a damaged state could not be deleted. {failure.Message}");
+        }
     }
 
     private void ReportSkip(LogIndex index, LogIndex skipped)

@@ -24,6 +24,9 @@ internal sealed class DamageRepair(
     // The damaged files are kept during the repair if the disk has space for this many more copies of the state.
     private const int CopiesToKeepFiles = 3;
 
+    // After this many failed rebuilds, the node tries another node's snapshot.
+    private const int LocalAttemptsMax = 2;
+
     // Each attempt rewrites the whole state, so a disk that keeps corrupting data must not cause a tight loop.
     private static readonly TimeSpan DelayMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DelayMax = TimeSpan.FromMinutes(5);
@@ -39,6 +42,7 @@ internal sealed class DamageRepair(
     // The newest snapshot at the time that no local snapshot was usable.
     private EntryId? _unusable;
     private EntryId _source;
+    private int _attempts;
     private bool _hasDeletedLeftovers;
 
     /// <summary>The time of the next attempt.</summary>
@@ -116,17 +120,7 @@ internal sealed class DamageRepair(
         }
 
         _hasDeletedLeftovers = true;
-        services.Lane.Post(() =>
-        {
-            try
-            {
-                machine.DeleteDamagedFiles();
-            }
-            catch (DiskException failure)
-            {
-                ReportNotice($"The files of a damaged state could not be deleted. {failure.Message}");
-            }
-        });
+        services.Lane.Post(() => applier.DeleteDamagedFiles(machine));
     }
 
     private void BackOff(Instant now) =>
@@ -155,23 +149,24 @@ internal sealed class DamageRepair(
             return;
         }
 
-        if (snapshots.IsBusy || newest != snapshots.Newest)
+        if (snapshots.IsBusy || newest != snapshots.Newest || (snapshots.Expected?.Last ?? newest) != newest)
         {
-            // The verified snapshot may be about to be pruned.
+            // The verified snapshot may be about to be replaced.
             NextDeadline = now + DelayMin;
             return;
         }
 
         bool continuesInLog = valid == core.Log.Base || (core.Log.Contains(valid) && valid.Index <= apply.Committed);
-        if (!continuesInLog || valid.Index <= wrongUpTo)
+        bool keepsFailing = _attempts >= LocalAttemptsMax && poison.ListOthersWithState().Count > 0;
+        if (!continuesInLog || keepsFailing || valid.Index <= wrongUpTo)
         {
-            RequestSnapshot(LogIndex.Max(newest.Index, wrongUpTo ?? LogIndex.Zero));
-            _unusable = newest;
+            RequestSnapshot(LogIndex.Max(keepsFailing ? apply.Committed : newest.Index, wrongUpTo ?? LogIndex.Zero));
+            (_unusable, _attempts) = (newest, 0);
             BackOff(now);
             return;
         }
 
-        (_source, NeedsSnapshot) = (valid, false);
+        (_source, NeedsSnapshot, _attempts) = (valid, false, _attempts + 1);
         bool keepsFiles =
             services.Disk.Pressure == DiskPressure.None
             && services.Disk.Measure(now).FreeBytes / CopiesToKeepFiles > applier.OnDisk!.StateBytes;
@@ -213,7 +208,7 @@ internal sealed class DamageRepair(
                 + $"started). If this happens again, replace the disk. The error was: {_cause}"
         );
         _last = new Completed(Count + 1, now, report);
-        (_cause, _unusable, NextDeadline, NeedsSnapshot) = (null, null, Instant.Never, false);
+        (_cause, _unusable, NextDeadline, NeedsSnapshot, _attempts) = (null, null, Instant.Never, false, 0);
         poison.ForgetThrown();
         apply.Resume();
         view.SetHalted(null);

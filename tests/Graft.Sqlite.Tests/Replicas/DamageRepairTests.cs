@@ -101,6 +101,25 @@ public sealed class DamageRepairTests
         });
 
     [Fact]
+    public void A_node_whose_rebuilds_keep_failing_fetches_a_snapshot() => Play(ReplicationMode.Effects, 3, async () =>
+        {
+            await DamageAsync("b");
+
+            for (int attempt = 1; attempt <= 2; attempt++)
+            {
+                _disks["b"].FailCall(DiskCall.Rename, 1);
+                await DelayAsync(attempt * 1500);
+            }
+
+            await WaitForRepairAsync("b");
+            Assert.Contains(
+                "from the snapshot",
+                _cluster.Nodes["b"].Runtime.DescribeRepairs(),
+                StringComparison.Ordinal
+            );
+        });
+
+    [Fact]
     public void Repeated_repairs_back_off() => Play(ReplicationMode.Effects, 1, async () =>
         {
             List<int> seconds = [];
