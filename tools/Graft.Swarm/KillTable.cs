@@ -40,7 +40,10 @@ internal sealed partial class KillTable
         }
 
         string[] lists = Lists(arguments);
-        Bug[] bugs = [.. lists.SelectMany(list => ReadBugs(root, list))];
+        Bug[] bugs =
+        [
+            .. lists.SelectMany(list => ReadBugs(root, list)).Where(bug => bug.NeedsFiniteDisk == arguments.IsDisk),
+        ];
         if (arguments.Only is { } only)
         {
             string[] wanted = only.Split(',');
@@ -296,6 +299,7 @@ internal sealed partial class KillTable
                 "src/Graft.Client/Planted.cs",
                 "src/Graft.Storage/Planted.Snapshots.cs",
             ]
+        : arguments.IsDisk ? ["src/Graft/Planted.cs"]
         : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
         : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs"]
@@ -330,5 +334,8 @@ internal sealed partial class KillTable
     private static partial Regex Declaration();
 
     /// <summary>One entry in a project's list of planted bugs.</summary>
-    internal readonly record struct Bug(string Project, string Name, string Exhibit);
+    internal readonly record struct Bug(string Project, string Name, string Exhibit)
+    {
+        internal bool NeedsFiniteDisk => Exhibit == "disk-space.md";
+    }
 }
