@@ -29,11 +29,14 @@ internal sealed class ShellConnection : IAsyncDisposable
     private readonly SqlConnection _sql;
     private readonly List<ConnectionStatement> _buffered = [];
 
+    // Whether the last transaction of a script began with writes, as a migration does.
+    private bool _hasBufferedWrites;
+
     internal ShellConnection(Invocation run, Connection connection, ShellSettings settings)
     {
         (_connection, _settings, _backend) = (connection, settings, new ClientBackend(run, connection.Client));
         _sql = new SqlConnection(_backend, new ConnectionMemory());
-        _backend.RunsScript = () => _sql.IsHeld;
+        _backend.RunsScript = () => _sql.IsHeld || (_hasBufferedWrites && _sql.IsInTransaction);
     }
 
     /// <summary>Whether a <c>BEGIN</c> has not yet been committed or rolled back.</summary>
@@ -66,6 +69,7 @@ internal sealed class ShellConnection : IAsyncDisposable
         // SQLite ignores PRAGMA foreign_keys within a transaction.
         if (IsInScript && canWait && info.ForeignKeys is null)
         {
+            _hasBufferedWrites = info.Writes || (_hasBufferedWrites && _buffered.Count > 0);
             _buffered.Add(statement);
         }
 
@@ -88,7 +92,7 @@ internal sealed class ShellConnection : IAsyncDisposable
                 cancel => _sql.ExecuteWholeAsync(all, ExecutionOptions.None, cancel),
                 cancellation
             );
-            if (whole.Failure is not { Item: >= 0 } || _settings.Bails)
+            if (!IsOrdinary(whole.Failure) || _settings.Bails)
             {
                 await report(
                     whole.First,
@@ -106,11 +110,6 @@ internal sealed class ShellConnection : IAsyncDisposable
                 next = next[..SqlConnection.CountJoined(next, 0)];
                 SqlResponse response = await ExecuteAsync(next, ExecutionOptions.Atomic, cancellation);
                 at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
-                if (response.Failure is { Item: < 0 } && next.Length > 1)
-                {
-                    await _sql.AbortAsync();
-                }
-
                 if (response.Failure is not null || !next[0].Info.IsControl)
                 {
                     await report(response.First, all[at - 1].Statement.Sql);
@@ -126,7 +125,7 @@ internal sealed class ShellConnection : IAsyncDisposable
     }
 
     /// <summary>Runs statements. The buffer must have been flushed.</summary>
-    internal Task<SqlResponse> ExecuteAsync(
+    internal async Task<SqlResponse> ExecuteAsync(
         IReadOnlyList<ConnectionStatement> statements,
         ExecutionOptions options,
         CancellationToken cancellation
@@ -135,11 +134,23 @@ internal sealed class ShellConnection : IAsyncDisposable
         bool commits = _sql.IsInTransaction
             ? statements[0].Info.Kind is StatementKind.Commit or StatementKind.Release
             : statements.Any(static each => each.Info.Writes);
-        return CallAsync(
+        SqlResponse response = await CallAsync(
             commits ? CallKind.Write : CallKind.Read,
             cancel => _sql.ExecuteAsync(statements, options, cancel),
             cancellation
         );
+        if (
+            IsInScript
+            && response.Failure is { } failure
+            && !IsOrdinary(failure)
+            && statements.Any(static each => each.Info.Writes)
+        )
+        {
+            // The script doesn't expect this write to fail, so the rest of its transaction must not commit.
+            await _sql.AbortAsync();
+        }
+
+        return response;
     }
 
     /// <summary>Commits what a script has left uncommitted because of its large temporary tables.</summary>
@@ -162,6 +173,15 @@ internal sealed class ShellConnection : IAsyncDisposable
         _buffered.Clear();
         return _sql.DisposeAsync();
     }
+
+    // Whether SQLite raises such an error too, unlike one from Graft's restrictions, limits and timeouts.
+    private static bool IsOrdinary(SqlFailure? failure) =>
+        failure is { Item: >= 0 }
+        && ResultCode.Primary(failure.Code)
+            is ResultCode.Error
+                or ResultCode.Constraint
+                or ResultCode.Mismatch
+                or ResultCode.ReadOnly;
 
     private Task<SqlResponse> CallAsync(
         CallKind kind,

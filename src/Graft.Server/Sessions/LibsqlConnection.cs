@@ -59,8 +59,9 @@ internal sealed class LibsqlConnection(
                 at = end;
             }
 
-            if (_connection.IsHeld && IsAutocommit && results is [.., SqlFailure failure])
+            if (_connection.IsHeld && results is [.., SqlFailure failure])
             {
+                await _connection.AbortAsync();
                 results[^1] = failure with { Message = $"{failure.Message}; {SqlConnection.HeldRolledBack}" };
             }
 

@@ -71,6 +71,22 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
         await AssertContentsAsync(ConnectionScript.Of(statements[..1]));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("SELECT 1;")]
+    public async Task A_transaction_never_commits_without_a_write_that_only_Graft_rejects(string read)
+    {
+        var before = ConnectionScript.Of(["INSERT INTO p VALUES (1, 1)"]);
+        await server.WriteAsync(ConnectionScript.Reset + before.Text);
+
+        await server.ShellAsync(
+            FailureCode.Sql,
+            $".bail off\nBEGIN;{read}\nCREATE TABLE _graft_copy AS SELECT * FROM p;\nDELETE FROM p;\nCOMMIT;"
+        );
+
+        await AssertContentsAsync(before);
+    }
+
     [Fact]
     public Task An_import_keeps_counters_and_pragmas_between_its_requests() =>
         CompareAsync(

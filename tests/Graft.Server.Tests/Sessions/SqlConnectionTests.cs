@@ -177,6 +177,21 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         );
     }
 
+    [Fact]
+    public async Task A_failed_script_reports_the_rollback_of_the_statements_that_it_held()
+    {
+        Assert.SkipUnless(_server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
+        const string Script =
+            "CREATE TEMP TABLE big AS SELECT printf('%.900000c', 'x') FROM t; DELETE FROM t; BEGIN; SELECT missing";
+        await RunAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3)");
+
+        SqlAnswer answer = await _connection.ExecuteAsync([new SqlStatement(Script)], Cancellation);
+
+        Assert.EndsWith(SqlConnection.HeldRolledBack, answer.FirstFailure?.Message, StringComparison.Ordinal);
+        Assert.Equal("error", await RunAsync("COMMIT"));
+        Assert.Equal("[3]", await RunAsync("SELECT count(*) FROM t"));
+    }
+
     internal static ISqlConnection Open(SqliteServer server) =>
         new LibsqlConnection(new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
 
