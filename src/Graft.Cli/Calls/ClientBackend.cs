@@ -17,6 +17,8 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
     /// <summary>The log index of the last write or commit.</summary>
     internal ulong Index { get; private set; }
 
+    private TimeSpan TimeLimit { get; init; }
+
     private TimeSpan CallTimeout => RunsScript() ? run.LongTimeout : default;
 
     private TimeSpan TransactionTimeout => RunsScript() ? run.LongTimeout : run.WriteTimeout;
@@ -30,13 +32,14 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
         Invocation run,
         Connection connection,
         IEnumerable<SqlStatement> script,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        TimeSpan timeLimit = default
     ) =>
         connection.CallAsync(
             CallKind.Write,
             async (client, cancel) =>
             {
-                var backend = new ClientBackend(run, client) { RunsScript = static () => true };
+                var backend = new ClientBackend(run, client) { RunsScript = static () => true, TimeLimit = timeLimit };
                 await using var sql = new SqlConnection(backend, new ConnectionMemory());
                 return (
                     await sql.ExecuteAtomicScriptAsync([.. script.Select(ConnectionStatement.Of)], cancel),
@@ -71,7 +74,7 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             request.StepBudget == SqlRequest.StepBudgetMax
             || (!ResolvesTimeouts && request.Statements.Any(static each => LongRequests.ScansWholeTable(each.Sql)));
         WriteResult written = await SendAsync(
-            SqlWire.Encode(request),
+            SqlWire.Encode(request with { TimeLimit = TimeLimit }),
             isLong ? run.LongTimeout : run.WriteTimeout,
             cancellation
         );
@@ -84,13 +87,19 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             (query, level, cancel) => client.QueryAsync(query, level, TransactionTimeout, cancel),
             async (command, cancel) =>
             {
-                WriteResult written = await client.WriteAsync(command, TransactionTimeout, cancel);
+                WriteResult written = await RunningWrites.AwaitAsync(
+                    run,
+                    client,
+                    () => client.WriteAsync(command, TransactionTimeout, cancel).AsTask(),
+                    cancel
+                );
                 Index = written.Index.Value;
                 return written;
             },
             options with
             {
                 IdleMax = SqlTransactionOptions.LifeCeiling,
+                TimeLimit = TimeLimit,
             },
             cancellation
         );
@@ -107,7 +116,16 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
         {
             try
             {
-                return await client.SendAsync(command, timeout, cancellation);
+                return await RunningWrites.AwaitAsync(
+                    run,
+                    client,
+                    () => client.SendAsync(command, timeout, cancellation),
+                    cancellation
+                );
+            }
+            catch (RejectedException fenced) when (ResolvesTimeouts && fenced.Reason == RejectReason.Fenced)
+            {
+                // The write was queued behind a slow one, and can never be applied.
             }
             catch (UnknownOutcomeException unknown)
                 when (ResolvesTimeouts && unknown.Write.Session != 0 && !unknown.IsAnswerLost)

@@ -97,7 +97,7 @@ internal static class CommandVerb
                 && await KeptRows.MayUseFailAsync(connection, statement.Sql, cancellation);
             if (isAtomic && NeedsConnection(statement, written))
             {
-                return await RunScriptAsync(run, connection, statement.Split(), cancellation);
+                return await RunScriptAsync(run, connection, statement.Split(), limit, cancellation);
             }
 
             return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
@@ -144,10 +144,17 @@ internal static class CommandVerb
         Invocation run,
         Connection connection,
         IReadOnlyList<SqlStatement> script,
+        TimeSpan timeLimit,
         CancellationToken cancellation
     )
     {
-        (SqlAnswer response, ulong index) = await ClientBackend.RunScriptAsync(run, connection, script, cancellation);
+        (SqlAnswer response, ulong index) = await ClientBackend.RunScriptAsync(
+            run,
+            connection,
+            script,
+            cancellation,
+            timeLimit
+        );
         return await PrintAsync(run, response, index, connection.Elapsed, (_, failure) =>
             FailureMap.OfSql(failure, failure.Item >= 0 ? script[failure.Item].Sql : "", Outcome.NotApplied)
         );
