@@ -79,6 +79,11 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} has stopped a write at its time limit" }
 
+      - alert: GraftWriteLockYields
+        expr: increase(graft_write_lock_yields_total[15m]) > 3
+        labels: { severity: ticket }
+        annotations: { summary: "Transactions keep stalling while they hold the write lock: run graft status" }
+
       - alert: GraftWritesRefused
         expr: increase(graft_write_overloads_total[5m]) > 0
         labels: { severity: ticket }

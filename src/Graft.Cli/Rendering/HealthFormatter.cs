@@ -102,6 +102,9 @@ internal static class HealthFormatter
                 : Array.Empty<string>(),
             $"{Words.Number(committed)} committed",
             conflicts == 0 ? "no conflicts" : $"{Words.Count(conflicts, "conflict")} ({tables})",
+            .. nodes.Sum(static node => node.WriteLockYields ?? 0) is > 0 and var yields
+                ? [$"{Words.Number(yields)} lost the write lock"]
+                : Array.Empty<string>(),
         ];
         return $"{string.Join("   ", words)}\n";
     }

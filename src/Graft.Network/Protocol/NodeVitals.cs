@@ -202,6 +202,9 @@ public sealed record NodeVitals
     /// <summary>The ID of a request that has kept other writes waiting for seconds. Empty if there is none.</summary>
     internal string BlockingWork { get; init; } = "";
 
+    /// <summary>The number of holders from which this node has taken the write lock as the leader.</summary>
+    internal long? WriteLockYields { get; init; }
+
     /// <summary>The node's wall-clock time.</summary>
     public DateTimeOffset? Clock { get; init; }
 
@@ -386,6 +389,7 @@ public sealed record NodeVitals
             IsDiskFull ? 1 : null,
             HasActivity ? 1 : null,
             IsExecuting ? 1 : null,
+            WriteLockYields,
         ];
         byte[] body = new byte[
             (numbers.Length * NumberBytesMax) + texts.Sum(static text => 3 + Math.Min(text.Length, TextBytesMax))
@@ -547,6 +551,7 @@ public sealed record NodeVitals
             46 => vitals with { IsDiskFull = number != 0 },
             47 => vitals with { HasActivity = number != 0 },
             48 => vitals with { IsExecuting = number != 0 },
+            49 => vitals with { WriteLockYields = number },
             _ => vitals,
         };
 

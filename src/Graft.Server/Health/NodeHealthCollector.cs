@@ -90,6 +90,7 @@ internal sealed class NodeHealthCollector : IDisposable
             AddressConflict = _cluster.Node.AddressConflict,
             OtherCluster = _cluster.OtherCluster,
             IsWitness = status.Membership.Find(status.Node) is { IsWitness: true },
+            WriteLockYields = Database.Machine?.Transactions.WriteLock?.Status.Yields,
             OpenTransactions = transactions?.Open,
             OldestTransaction = transactions?.Oldest,
             TransactionBytes = transactions?.SavedBytes,

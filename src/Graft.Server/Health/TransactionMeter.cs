@@ -46,6 +46,7 @@ internal sealed class TransactionMeter : IDisposable
         if (database.Machine is { } machine)
         {
             ActivityHealth.AddTo(_meter, machine.Activity);
+            AddWriteLock(() => machine.Transactions.WriteLock?.Status ?? default);
         }
 
         void Gauge(string name, string unit, string description, Func<TransactionCounts, double> value) =>
@@ -69,4 +70,38 @@ internal sealed class TransactionMeter : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    private void AddWriteLock(Func<WriteLockStatus> status)
+    {
+        _meter.CreateObservableGauge(
+            "graft.write_lock.held",
+            () => status().HeldFor.TotalSeconds,
+            "s",
+            "Time since the current holder got the write lock; 0 if it is free."
+        );
+        _meter.CreateObservableGauge(
+            "graft.write_lock.waiters",
+            () => (long)status().Waiters,
+            "{transaction}",
+            "Transactions on all nodes that wait for the write lock."
+        );
+        _meter.CreateObservableGauge(
+            "graft.write_lock.waiting_writes",
+            () => (long)status().HeldWrites,
+            "{request}",
+            "Ordinary writes that wait for the write lock's holder."
+        );
+        _meter.CreateObservableCounter(
+            "graft.write_lock.grants",
+            () => status().Grants,
+            "{transaction}",
+            "Times that this node has granted the write lock as the leader."
+        );
+        _meter.CreateObservableCounter(
+            "graft.write_lock.yields",
+            () => status().Yields,
+            "{transaction}",
+            "Holders that lost the write lock for keeping others waiting too long."
+        );
+    }
 }

@@ -25,9 +25,16 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
         }
     }
 
-    public string State => _isRunning ? "running" : "idle";
+    public string State =>
+        transaction.WriteLock?.State switch
+        {
+            WriteLockState.Waiting => "waiting for lock",
+            WriteLockState.Held => "holding lock",
+            _ => _isRunning ? "running" : "idle",
+        };
 
-    public bool IsBlocking => _isRunning && manager.Workers.HasWaiters;
+    public bool IsBlocking =>
+        _isRunning && (transaction.WriteLock is { HasWaiters: true } || manager.Workers.HasWaiters);
 
     public TimeSpan TimeLimit => transaction.TimeLimit;
 

@@ -17,6 +17,9 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
     /// <summary>The state. Thread-safe.</summary>
     internal WriteLockState State => Volatile.Read(ref _request)?.State ?? WriteLockState.Waiting;
 
+    /// <summary>Whether the transaction holds the lock while others wait for it. Thread-safe.</summary>
+    internal bool HasWaiters => Volatile.Read(ref _request) is { State: WriteLockState.Held, HasWaiters: true };
+
     /// <inheritdoc cref="LockRequest.IsBehind"/>
     internal bool IsBehind => _request is { IsBehind: true };
 

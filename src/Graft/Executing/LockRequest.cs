@@ -43,6 +43,13 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, ExcusedTime excus
     /// <summary>Whether the state that the holder reads may lack some of those writes. Owned by the holder.</summary>
     internal bool IsBehind { get; set; } = true;
 
+    /// <summary>Whether others wait for this holder. A follower learns this at each renewal. Thread-safe.</summary>
+    internal bool HasWaiters
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The leader's term at the grant.</summary>
     internal Term Term { get; private set; }
 

@@ -317,7 +317,7 @@ internal sealed class EffectsPipeline
     {
         string? problem = _apply.ReplicatesEffects ? _executor.Problem : null;
         _deferral.CannotExecute = IsActive && problem is not null;
-        _dispatcher.ReportWaiters();
+        _dispatcher.ReportWaiters(Lock.IsInUse);
         _counters.Publish(_apply.ReplicatesEffects, _queue.Count, problem);
     }
 

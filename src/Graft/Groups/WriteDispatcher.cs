@@ -42,8 +42,8 @@ internal sealed class WriteDispatcher(
     internal bool IsSwitch(PendingWrite write) =>
         write.Form == WriteForm.Command && machine.SwitchesToEffects(write.Command);
 
-    /// <inheritdoc cref="IExecutingStateMachine.ReportWaiters"/>
-    internal void ReportWaiters() => machine.ReportWaiters(queue.HasWaiters(machine));
+    /// <summary>Reports who waits for the current execution. The write lock's holder and waiters all do.</summary>
+    internal void ReportWaiters(bool isLockInUse) => machine.ReportWaiters(isLockInUse || queue.HasWaiters(machine));
 
     /// <summary>Dispatches the waiting writes, up to the first one that must wait longer.</summary>
     internal void Dispatch(Instant now)

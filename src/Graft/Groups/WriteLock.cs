@@ -208,6 +208,7 @@ internal sealed class WriteLock
         }
 
         _measured.IsCharging = !_barrier.IsPending && _waiters.Count + _held.Count > 0;
+        holder.HasWaiters = _waiters.Count + _held.Count > 0;
         TimeSpan left = holder.Limit - _charged;
         Instant yieldsAt = _measured.IsCharging ? now + (left > Resolution ? left : Resolution) : Instant.Never;
         NextDeadline = Instant.Earlier(yieldsAt, SilentAt(holder));

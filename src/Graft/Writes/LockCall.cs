@@ -7,7 +7,7 @@ namespace Graft;
 /// <remarks>
 /// <code>
 /// request:  state u8 · token u64 · limit, 100 ns, u64 · excused time, 100 ns, u64
-/// response: state u8 · index u64
+/// response: state u8 · index u64 · whether others wait u8
 /// </code>
 /// </remarks>
 internal static class LockCall
@@ -24,11 +24,12 @@ internal static class LockCall
         return body;
     }
 
-    /// <summary>Decodes a response; null if the call failed.</summary>
-    internal static (WriteLockState State, LogIndex Index)? ReadReply(CallReply reply)
+    /// <summary>Decodes a response, and updates <see cref="LockRequest.HasWaiters"/>; null on failure.</summary>
+    internal static (WriteLockState State, LogIndex Index)? ReadReply(LockRequest request, CallReply reply)
     {
         var reader = new WireReader(reply.Body.Span);
         (var state, var index) = ((WriteLockState)reader.ReadByte(), new LogIndex(reader.ReadUInt64()));
+        request.HasWaiters = reader.ReadByte() == 1;
         return reply.Status == ReplyStatus.Done && !reader.HasFailed ? (state, index) : null;
     }
 
@@ -72,15 +73,16 @@ internal static class LockCall
         }
 
         await request.Granted;
-        return EncodeReply(request.State, request.Index);
+        return EncodeReply(request.State, request.Index, request.HasWaiters);
     }
 
-    private static byte[] EncodeReply(WriteLockState state, LogIndex index)
+    private static byte[] EncodeReply(WriteLockState state, LogIndex index, bool hasWaiters = false)
     {
-        byte[] body = new byte[1 + sizeof(ulong)];
+        byte[] body = new byte[2 + sizeof(ulong)];
         var writer = new WireWriter(body);
         writer.Write((byte)state);
         writer.Write(index.Value);
+        writer.Write(hasWaiters ? (byte)1 : (byte)0);
         return body;
     }
 }

@@ -189,6 +189,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         try
         {
             return LockCall.ReadReply(
+                request,
                 await services.Peers.CallAsync(
                     request.Peer!.Value,
                     CallMethod.WriteLock,

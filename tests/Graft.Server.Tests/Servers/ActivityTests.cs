@@ -127,6 +127,29 @@ public sealed class ActivityTests
         );
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_locking_transaction_stops_an_endless_write_or_holder(bool isHolder)
+    {
+        await using SqliteServer server = await StartAsync();
+        await WriteAsync(server);
+        Parse(await server.Client.PostAsync("/api/v1/settings", """{"write_lock":"10m"}"""));
+        Parse(await server.Client.PostAsync("/api/v1/settings", """{"write_time_limit":"1ms"}"""));
+        const string Locking = "/db/execute?timeout=1h&lock&tx=begin";
+        Task<string> endless = server.Client.PostAsync(
+            isHolder ? Locking : "/db/execute?timeout=1h",
+            $"[\"INSERT INTO t {Endless}\"]"
+        );
+        SqlActivity running = await FindAsync(server);
+
+        string next = await server.Client.PostAsync($"{Locking}&time_limit=1h", """["INSERT INTO t VALUES (1)"]""");
+
+        Assert.Equal(isHolder ? "holding lock" : "running", running.State);
+        Assert.Contains("kept other writes waiting", await endless, StringComparison.Ordinal);
+        Assert.Contains("rows_affected", next, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Invalid_limits_are_refused()
     {
@@ -163,7 +186,9 @@ public sealed class ActivityTests
             await Poll.UntilAsync(
                 () =>
                     Task.FromResult(
-                        server.Server.Database.ListActivity().FirstOrDefault(static each => each.Sql == Endless)
+                        server
+                            .Server.Database.ListActivity()
+                            .FirstOrDefault(static each => each.Sql.EndsWith(Endless, StringComparison.Ordinal))
                     ),
                 static found => found is not null
             )
