@@ -15,8 +15,7 @@ public sealed partial class SqliteDatabase
 
     private readonly NumberedWrites _numbered = new(group, machine.Time)
     {
-        MayStillRun = () =>
-            group.Leader is not null && machine.ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero,
+        MayStillRun = () => group.Leader is not null && machine.HasWriteTimeLimit,
     };
 
     /// <summary>

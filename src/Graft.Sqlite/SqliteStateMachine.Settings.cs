@@ -124,6 +124,9 @@ public sealed partial class SqliteStateMachine
     /// <inheritdoc cref="ReplicaServices.ClusterSettings"/>
     internal ClusterSettings? ClusterSettings => _services.ClusterSettings;
 
+    /// <summary>Whether <see cref="ClusterSetting.WriteTimeLimit"/> is on. Thread-safe.</summary>
+    internal bool HasWriteTimeLimit => ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero;
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

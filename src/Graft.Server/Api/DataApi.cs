@@ -140,11 +140,12 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     }
 
     // A running write blocks all other writes on every node. So run only one write with a raised step budget at a time,
-    // which lets other clients' writes interleave.
+    // which lets other clients' writes interleave. With a time limit, they wait at the leader, where their wait counts.
     private async Task ExecuteAsync(RequestContext exchange, SqlRequest request)
     {
         WriteOptions options = WriteOptionsOf(exchange);
-        bool isLong = request.StepBudget > SqlRequest.DefaultStepBudget;
+        bool isLong =
+            request.StepBudget > SqlRequest.DefaultStepBudget && database.Machine is not { HasWriteTimeLimit: true };
         if (isLong)
         {
             await WaitForTurnAsync(exchange);
@@ -170,7 +171,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted);
         deadline.CancelAfter(exchange.Timeout);
-        database.Machine?.Activity.AddWaiters(1);
         try
         {
             await _longWrites.EnterAsync(exchange.Asker, deadline.Token);
@@ -178,10 +178,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         catch (OperationCanceledException) when (!exchange.Aborted.IsCancellationRequested)
         {
             throw new OverloadedException("timed out waiting for other long-running writes to finish", QueuePause);
-        }
-        finally
-        {
-            database.Machine?.Activity.AddWaiters(-1);
         }
     }
 
@@ -399,6 +395,11 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
                 $"{IdempotencyKey} can't be combined with queue: a queued write has its own sequence number and is "
                     + "applied only once"
             );
+        }
+
+        if (exchange.Parameters.Has("time_limit"))
+        {
+            throw new RequestRefusedException("time_limit can't be combined with queue; send a long write directly");
         }
 
         await DatabaseOf(exchange).EnsureWritableAsync(exchange.Timeout, exchange.Aborted);

@@ -87,8 +87,8 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
                 User = request.User,
                 Sender = request.Sender,
 
-                // A time limit would replace the default budget. A long insert must run only once, as a plain write.
-                StepBudget = Math.Min(request.StepBudget, SqlRequest.DefaultStepBudget - SqlFormat.StepsPerUnit),
+                // A long insert must run only once, as a plain write.
+                StepBudget = WriteAllowance.Enforced(request.StepBudget),
             };
             await using SqlTransaction transaction = await database.BeginAsync(
                 options,

@@ -25,7 +25,8 @@ internal static class ActivityHealth
         vitals with
         {
             HasActivity = running.Any(static each => each.Age >= AgeMin || each.Kind == SqlActivityKind.Transaction),
-            BlockingWork = Array.Find(running, static each => each.BlockingTime >= BlockingMin)?.Id ?? "",
+            BlockingWork = Array.Find(running, static each => each.BlocksWrites && each.BlockingTime >= BlockingMin)?.Id
+                ?? "",
         };
 
     internal static void AddTo(Meter meter, ActivityMonitor monitor)
@@ -43,7 +44,11 @@ internal static class ActivityHealth
             "graft.activity.blocking",
             "s",
             "Longest time that running work has kept other writes waiting, by kind.",
-            static all => all.Select(static each => each.BlockingTime.TotalSeconds).DefaultIfEmpty().Max()
+            static all =>
+                all.Where(static each => each.BlocksWrites)
+                    .Select(static each => each.BlockingTime.TotalSeconds)
+                    .DefaultIfEmpty()
+                    .Max()
         );
         meter.CreateObservableCounter(
             "graft.activity.canceled",

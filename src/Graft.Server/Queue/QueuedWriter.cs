@@ -25,6 +25,12 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
     /// <exception cref="OperationCanceledException">The write was canceled.</exception>
     internal async Task<SqlWritten> WriteAsync(SqlRequest request, CancellationToken cancellation)
     {
+        // The leader can't see the writes that wait in this node's queue, so a time limit would never stop this one.
+        if (database.Machine is { HasWriteTimeLimit: true })
+        {
+            request = request with { StepBudget = WriteAllowance.Enforced(request.StepBudget) };
+        }
+
         bool mayBeApplied = false;
         while (true)
         {

@@ -13,6 +13,10 @@ internal static class WriteAllowance
     /// <summary>Returns whether a time limit replaces a budget. Clients choose these two by themselves.</summary>
     internal static bool IsStandard(long steps) => steps is SqlRequest.DefaultStepBudget or >= SqlRequest.StepBudgetMax;
 
+    /// <summary>Returns the nearest budget that a time limit doesn't replace.</summary>
+    internal static long Enforced(long steps) =>
+        IsStandard(TransactionCodec.Budget(steps)) ? TransactionCodec.Budget(steps) - SqlFormat.StepsPerUnit : steps;
+
     /// <summary>Combines a step budget and a requested time, which is zero if there is none.</summary>
     /// <exception cref="ArgumentException">The time is out of range, or is combined with a custom budget.</exception>
     internal static long Encode(long steps, TimeSpan timeLimit)

@@ -25,4 +25,7 @@ public sealed class SqlActivity
 
     /// <summary>Gets the state for display, such as <c>running</c> or <c>idle</c>.</summary>
     public string State { get; internal init; } = "";
+
+    /// <summary>Whether the work still delays other writes. A running write always does.</summary>
+    internal bool BlocksWrites { get; init; }
 }

@@ -40,6 +40,13 @@ internal sealed class TrackedWork(ActivityMonitor monitor, IStoppableWork work, 
         return sql.ToString();
     }
 
+    /// <inheritdoc cref="SqlOf(SqlItemReader)"/>
+    internal static string SqlOf(ReadOnlyMemory<byte> body)
+    {
+        SqlCommandCodec.ReadHead(body, out SqlItemReader items);
+        return SqlOf(items);
+    }
+
     /// <summary>Removes the entry. Idempotent.</summary>
     /// <returns>The error that must replace the work's result; null if the work wasn't stopped.</returns>
     internal SqlFailure? End()
@@ -114,6 +121,7 @@ internal sealed class TrackedWork(ActivityMonitor monitor, IStoppableWork work, 
                     User = work.User,
                     Age = time.GetElapsedTime(_began),
                     BlockingTime = _blockingTime,
+                    BlocksWrites = work.Kind == SqlActivityKind.Write || _blockingAt is not null,
                     Sql = includesSql ? ReadSql() : "",
                     State = _reason is null ? work.State : "stopping",
                 };

@@ -23,11 +23,28 @@ internal sealed class RunningWrite(ActivityMonitor monitor, WriterSession sessio
         }
     }
 
-    public string Sql => SqlWire.Describe(command, includeUser: false);
+    public string Sql =>
+        SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) switch
+        {
+            SqlCommandKind.Statements => TrackedWork.SqlOf(body),
+            SqlCommandKind.Transaction => SqlOfCommit(body),
+            _ => SqlWire.Describe(command, includeUser: false),
+        };
 
     public bool IsBlocking => monitor.AreWritesWaiting;
 
     public TimeSpan TimeLimit => session.Limits.Allowed;
 
     public void Interrupt(SqlFailure reason) => session.Connection.Abandon();
+
+    private static string SqlOfCommit(ReadOnlyMemory<byte> body)
+    {
+        const int CallsMax = 50;
+        IEnumerable<string> calls = TransactionCodec
+            .Read(body, out _)
+            .Where(static call => !call.Body.IsEmpty)
+            .Take(CallsMax)
+            .Select(static call => TrackedWork.SqlOf(call.Body));
+        return string.Join("; ", calls.Prepend("BEGIN"));
+    }
 }

@@ -40,6 +40,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     private readonly RegexpFunction? _regexp;
     private readonly CollectingFunctions? _collecting;
     private readonly SqliteConnection _original;
+#pragma warning disable CA2213 // Not owned.
+    private readonly SqliteConnection _connection;
+#pragma warning restore CA2213
     private readonly Dictionary<(int Function, int Arguments, string Typed), SqliteStatement> _statements = [];
     private readonly Slot* _slots;
     private GCHandle _self;
@@ -67,7 +70,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         bool boundsTexts = true
     )
     {
-        (_original, Errors) = (original, errors);
+        (_connection, _original, Errors) = (connection, original, errors);
         SqliteLibrary library = connection.Library;
         _anyLibrary ??= library;
         Recorded = new RecordedFunctionResults(library);
@@ -192,7 +195,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     internal bool TryPay(long steps)
     {
         Paid += steps;
-        _left = steps > _callMax ? 0 : _left;
+
+        // One row can have many costly calls, and SQLite notices an interrupt only between rows.
+        _left = steps > _callMax || _connection.Stop is { IsSet: true } ? 0 : _left;
         IsOverBudget |= Paid > _left;
         return Paid <= _left;
     }

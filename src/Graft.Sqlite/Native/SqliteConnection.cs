@@ -183,6 +183,10 @@ internal sealed unsafe class SqliteConnection : IDisposable
         var stop = new StopFlag();
         stop.Set();
         Stop = stop;
+
+        // SQLite notices an interrupt only between rows, but checks this limit at each match (likeFunc in func.c).
+        const int LikePatternLength = 8;
+        SetLimit(LikePatternLength, 0);
         Interrupt();
     }
 

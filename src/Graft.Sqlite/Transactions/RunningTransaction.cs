@@ -11,19 +11,7 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
     public string User =>
         transaction.Options.User ?? transaction.Options.Asker?.User ?? transaction.Options.Sender?.User ?? "";
 
-    public string Sql
-    {
-        get
-        {
-            if (_call is not { } call)
-            {
-                return "";
-            }
-
-            SqlCommandCodec.ReadHead(call, out SqlItemReader items);
-            return TrackedWork.SqlOf(items);
-        }
-    }
+    public string Sql => _call is { } call ? TrackedWork.SqlOf(call.AsMemory()) : "";
 
     public string State =>
         transaction.WriteLock?.State switch

@@ -151,6 +151,16 @@ public sealed class ActivityTests
     }
 
     [Fact]
+    public async Task An_endless_queued_write_keeps_its_step_budget()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync("/db/execute?queue&wait&timeout=1h", Body);
+
+        Assert.Contains("too expensive", response, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Invalid_limits_are_refused()
     {
         await using SqliteServer server = await StartAsync();
