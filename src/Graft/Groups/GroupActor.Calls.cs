@@ -16,6 +16,9 @@ internal sealed partial class GroupActor
     /// <summary>The group's published state, as of the last turn.</summary>
     internal GroupView View => _view.Now;
 
+    /// <inheritdoc cref="PublishedView.Applied"/>
+    internal LogIndex Applied => _view.Applied;
+
     /// <inheritdoc cref="PublishedView.Epoch"/>
     internal Epoch Epoch => _view.Epoch;
 

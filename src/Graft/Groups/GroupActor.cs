@@ -312,6 +312,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         foreach (ApplyWork work in works)
         {
             _log.Measure(work.Last, _apply.OnApplied(work));
+            _view.Applied = _apply.Applied;
             _writes.Appended.Decide(work);
             if (work.HasCommands)
             {

@@ -8,6 +8,7 @@ internal sealed class PublishedView(GroupView first)
     private GroupView _view = first;
     private ulong _epoch = first.Membership.Epoch.Value;
     private ulong _readable;
+    private ulong _applied = first.Applied.Value;
     private int _version;
 
     /// <summary>The group's state as of the last turn.</summary>
@@ -24,6 +25,16 @@ internal sealed class PublishedView(GroupView first)
     /// replaced.
     /// </summary>
     internal LogIndex Readable => new(Volatile.Read(ref _readable));
+
+    /// <summary>
+    /// The last applied entry. It is published before that entry's write completes, because the write's caller may run
+    /// before the turn ends.
+    /// </summary>
+    internal LogIndex Applied
+    {
+        get => new(Volatile.Read(ref _applied));
+        set => Volatile.Write(ref _applied, value.Value);
+    }
 
     /// <summary>
     /// Publishes immediately that the state machine has halted, before waiting callers are failed. Pass null when
@@ -59,6 +70,7 @@ internal sealed class PublishedView(GroupView first)
     internal GroupView? Update(RaftCore core, LogIndex applied, LogIndex? removedAt, bool isRestoring)
     {
         Volatile.Write(ref _readable, LogIndex.Min(core.CommitIndex, core.DurableIndex).Value);
+        Applied = applied;
         GroupView before = _view;
         if (
             before.Role == core.Role

@@ -58,7 +58,7 @@ public sealed partial class GraftGroup
     /// <summary>
     /// Gets the index of the last entry that this node's state machine has applied, or zero if there is none.
     /// </summary>
-    public LogIndex Applied => _actor.View.Applied;
+    public LogIndex Applied => _actor.Applied;
 
     /// <summary>Gets the maximum command size in bytes (<see cref="NodeOptions.CommandBytesMax"/>).</summary>
     public int CommandBytesMax => _actor.CommandBytesMax;

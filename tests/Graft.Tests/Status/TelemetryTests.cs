@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Storage;
@@ -86,6 +87,21 @@ public sealed class TelemetryTests
             Assert.Contains(("graft.member.lag", 7, $"{InGroup} graft.peer={late.Id}"), seen.Seen);
             Assert.Equal((1, InGroup), seen.Single("graft.group.leader"));
             Assert.Equal((cluster.Leader.Actor.View.Commit.Value, InGroup), seen.Single("graft.log.commit"));
+        });
+
+    /// <summary>The listener stands for a caller on another thread, which can run before the turn ends.</summary>
+    [Fact]
+    public void The_applied_index_includes_a_write_when_it_completes() => TestCluster.Play(1, async cluster =>
+        {
+            await cluster.StartAllAsync();
+            LogIndex atCompletion = default;
+            using var listener = new MeterListener();
+            listener.SetMeasurementEventCallback<double>((_, _, _, _) => atCompletion = cluster.Leader.Actor.Applied);
+            listener.EnableMeasurementEvents(cluster.Leader.Runtime.Meters.WriteDuration);
+
+            await cluster.Leader.WriteAsync("a");
+
+            Assert.Equal(cluster.Leader.Actor.View.Commit, atCompletion);
         });
 
     [Fact]
