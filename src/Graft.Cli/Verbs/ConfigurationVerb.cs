@@ -18,7 +18,8 @@ internal static class ConfigurationVerb
                 Remarks =
                 [
                     "The membership (see graft member) and these settings apply to the whole cluster:",
-                    $"time-zone, drop-table-cascade, replication, changes, {string.Join(", ", DurationKeys)}.",
+                    "time-zone, drop-table-cascade, replication, changes,",
+                    $"{string.Join(", ", DurationKeys)}.",
                     "All other settings are specific to each node, and are read at startup. To list a",
                     "node's settings, run graft config explain --node.",
                 ],
