@@ -174,6 +174,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.ClaimLeadership, ".....a")]
     [InlineData(CallMethod.ListKnownGroups, "nrwbta")]
     [InlineData(CallMethod.Wait, ".....a")]
+    [InlineData(CallMethod.WriteLock, ".....a")]
     [InlineData(CallMethod.Activity, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]
