@@ -444,8 +444,8 @@ internal sealed class OpenTransaction(
         throw TransactionRefusedException.Of(failure);
     }
 
-    // From here on, another transaction may reuse the fork.
-    private ForkedSession? TakeFork()
+    /// <summary>Detaches the fork, which no call may be using.</summary>
+    internal ForkedSession? TakeFork()
     {
         lock (_fork)
         {

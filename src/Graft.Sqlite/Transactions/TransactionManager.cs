@@ -298,7 +298,15 @@ internal sealed class TransactionManager(
 
         foreach (OpenTransaction transaction in open)
         {
-            await transaction.EndAsync(OpenTransaction.Gone(": the node has stopped"));
+            Task ending = transaction.EndAsync(OpenTransaction.Gone(": the node has stopped")).AsTask();
+            if (inline && !ending.IsCompleted)
+            {
+                // The transaction waits for the write lock or a check, and a dead simulated process never resumes it.
+                transaction.TakeFork()?.Dispose();
+                continue;
+            }
+
+            await ending;
         }
 
         Array.ForEach(idle, static forked => forked.Dispose());
