@@ -82,7 +82,6 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
     /// </summary>
     public sealed class Runs : IDisposable
     {
-        private readonly CancellationTokenSource _bound = new(HangLimit.Duration);
         private readonly SemaphoreSlim _turns = new(3);
         private readonly Dictionary<string, Task<(PageCommand, string)[]>> _all;
 
@@ -91,26 +90,23 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
                 .Where(static name => name.Data != Upgrade || HasOtherSqlite)
                 .ToDictionary(static name => name.Data, name => RunAsync(name.Data), StringComparer.Ordinal);
 
-        public void Dispose()
-        {
-            _bound.Dispose();
-            _turns.Dispose();
-        }
+        public void Dispose() => _turns.Dispose();
 
         internal Task<(PageCommand Command, string Real)[]> OfAsync(string name) => _all[name];
 
         private async Task<(PageCommand, string)[]> RunAsync(string name)
         {
-            await _turns.WaitAsync(_bound.Token);
+            await _turns.WaitAsync(CancellationToken.None);
             try
             {
+                using var bound = new CancellationTokenSource(HangLimit.Duration);
                 PageCommand[] commands =
                 [
                     .. PageCommand.Of(
                         new MarkdownBlock(
                             "console",
                             "",
-                            await File.ReadAllTextAsync(Path.Join(Folder, $"{name}.txt"), _bound.Token)
+                            await File.ReadAllTextAsync(Path.Join(Folder, $"{name}.txt"), bound.Token)
                         )
                     ),
                 ];
@@ -118,7 +114,7 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
                 Array.ForEach(commands, session.Type);
                 return
                 [
-                    .. commands.Zip(await session.RunAsync(_bound.Token), (command, outcome) =>
+                    .. commands.Zip(await session.RunAsync(bound.Token), (command, outcome) =>
                         (
                             command,
                             WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))
