@@ -33,9 +33,11 @@ internal static class HranaBatch
         }
 
         connection.IsClosing &= steps.Count == 1;
+        int guardedFrom = FindFirstGuarded(connection, steps);
         var done = new List<bool?>();
         foreach ((HranaCondition? condition, HranaStatement statement) in steps)
         {
+            connection.MayClose = done.Count >= guardedFrom;
             StepOutcome outcome =
                 condition?.Holds(done, connection.IsAutocommit) == false ? default
                 : isFull() && MayReturnRows(statement)
@@ -66,12 +68,14 @@ internal static class HranaBatch
             yield break;
         }
 
+        int guardedFrom = FindFirstGuarded(connection, steps);
         var done = new List<bool?>();
         for (int step = 0; step < steps.Count; step++)
         {
             (HranaCondition? condition, HranaStatement statement) = steps[step];
             bool runs = condition?.Holds(done, connection.IsAutocommit) != false;
             done.Add(null);
+            connection.MayClose = step >= guardedFrom;
             if (runs)
             {
                 await foreach (HranaEntry entry in StreamAsync(connection, step, statement, cancellation))
@@ -172,6 +176,11 @@ internal static class HranaBatch
             await (results?.DisposeAsync() ?? ValueTask.CompletedTask);
         }
     }
+
+    private static int FindFirstGuarded(ISqlConnection connection, IReadOnlyList<HranaStep> steps) =>
+        connection.MayClose
+            ? TemporaryUses.FindLast(steps.Select(static step => step.Statement.Text.Sql.GetValueOrDefault()))
+            : steps.Count;
 
     // Returns null if the batch needn't run as one request, or a transaction's result exceeds the limit for one
     // request. The steps then run one by one.

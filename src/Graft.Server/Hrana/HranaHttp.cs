@@ -90,6 +90,7 @@ internal sealed class HranaHttp(
             cluster.SetServedBy(exchange);
             await using (var stream = new HttpStream(resources, client))
             {
+                stream.Stream.IsClosing = true;
                 await stream.RespondAsync(request, writer, exchange.Aborted);
             }
 

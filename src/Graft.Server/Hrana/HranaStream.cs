@@ -10,6 +10,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
 {
     private readonly ResponseMemoryLease _lease = resources.ResponseLeaseFor(client);
     private ISqlConnection? _connection;
+    private bool _hasRun;
 
     /// <summary>Whether no transaction is open.</summary>
     internal bool IsAutocommit => _connection?.IsAutocommit ?? true;
@@ -25,15 +26,14 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     /// <summary>Whether the client closes the stream directly after the next request.</summary>
     internal bool IsClosing { private get; set; }
 
-    private ISqlConnection Connection
-    {
-        get
-        {
-            _connection ??= OpenConnection();
-            _connection.IsClosing = IsClosing;
-            return _connection;
-        }
-    }
+    /// <summary>Whether the client may close the stream unannounced after its first request or transaction.</summary>
+    /// <remarks>
+    /// libSQL's client opens a stream for each call, although its calls on a local file share a connection. On a
+    /// WebSocket, the close can follow the response (ws.ts and sqlite3.ts in libsql-client-ts).
+    /// </remarks>
+    internal bool MayClose { private get; set; }
+
+    private ISqlConnection Connection => _connection ??= OpenConnection();
 
     /// <summary>Closes the connection, rolling back any open transaction.</summary>
     public async ValueTask DisposeAsync()
@@ -59,6 +59,16 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         {
             return HranaError.Of(exception);
         }
+    }
+
+    private ISqlConnection BeginRequest()
+    {
+        ISqlConnection connection = Connection;
+        MayClose &= !_hasRun || !IsAutocommit;
+        _hasRun = true;
+        connection.IsClosing = IsClosing;
+        connection.MayClose = (MayClose || IsClosing) && !connection.HasTemporary;
+        return connection;
     }
 
     private ISqlConnection OpenConnection()
@@ -98,7 +108,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
             switch (request.Kind)
             {
                 case HranaKind.Execute:
-                    StepOutcome outcome = await HranaBatch.RunAsync(Connection, request.Statement!, cancellation);
+                    StepOutcome outcome = await HranaBatch.RunAsync(BeginRequest(), request.Statement!, cancellation);
                     writer.WriteOutcome(request.Kind, outcome, id);
                     break;
                 case HranaKind.Sequence:
@@ -151,7 +161,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
-        await foreach (HranaEntry entry in HranaBatch.StreamAsync(Connection, steps, cancellation))
+        await foreach (HranaEntry entry in HranaBatch.StreamAsync(BeginRequest(), steps, cancellation))
         {
             yield return entry;
             if (entry.IsLast)
@@ -169,10 +179,8 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         CancellationToken cancellation
     )
     {
-        SqlAnswer answer = await Connection.ExecuteAsync(
-            [SqlStatement.FromUtf8(request.Text.Sql.GetValueOrDefault())],
-            cancellation
-        );
+        SqlAnswer answer = await BeginRequest()
+            .ExecuteAsync([SqlStatement.FromUtf8(request.Text.Sql.GetValueOrDefault())], cancellation);
         if (answer.FirstFailure is { } failure)
         {
             writer.WriteError(HranaError.Of(failure), id);
@@ -200,7 +208,7 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         writer.BeginSteps();
         int step = 0;
         await foreach (
-            StepOutcome outcome in HranaBatch.RunAsync(Connection, request.Steps, () => writer.IsFull, cancellation)
+            StepOutcome outcome in HranaBatch.RunAsync(BeginRequest(), request.Steps, () => writer.IsFull, cancellation)
         )
         {
             writer.WriteStep(step++, outcome);

@@ -60,7 +60,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         {
             steps = Plan(HranaJsonReader.ReadStatements(await exchange.ReadBodyAsync(), request));
             connection = resources.Open(client, response);
-            connection.IsClosing = true;
+            (connection.IsClosing, connection.MayClose) = (true, true);
         }
         catch (Exception failure) when (HranaBatch.IsKnown(failure, exchange.Aborted))
         {

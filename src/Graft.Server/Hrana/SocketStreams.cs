@@ -1,5 +1,3 @@
-using Graft.Sqlite;
-
 namespace Graft.Server;
 
 /// <summary>The streams, cursors and stored SQL texts of one WebSocket.</summary>
@@ -40,11 +38,6 @@ internal sealed class SocketStreams(
     {
         // Resolve stored texts now, because the next message may close them.
         HranaRequest resolved = texts.Resolve(request);
-        if (request.Kind == HranaKind.CloseStream)
-        {
-            _streams.GetValueOrDefault(request.StreamId)?.ExpectClose();
-        }
-
         switch (request.Kind)
         {
             case HranaKind.StoreSql:
@@ -71,7 +64,6 @@ internal sealed class SocketStreams(
                     );
                 }
 
-                owner.ExpectMore();
                 owner.Cursor = new HranaCursor(owner.Stream, resolved.Steps, aborted);
                 return (owner, RespondEmptyAsync);
             case HranaKind.FetchCursor:
@@ -85,7 +77,7 @@ internal sealed class SocketStreams(
                     : (null, RespondEmptyAsync);
             default:
                 SocketStream stream = Find(request.StreamId);
-                return (stream, stream.Accept(resolved, id, aborted));
+                return (stream, writer => stream.Stream.RespondAsync(resolved, writer, id, aborted));
         }
 
         ValueTask RespondEmptyAsync(HranaWriter writer)
@@ -137,7 +129,12 @@ internal sealed class SocketStreams(
         }
 
         var own = new StreamPermits(permits);
-        if (!_streams.TryAdd(id, new SocketStream(new HranaStream(resources, client with { Waiter = own }), own)))
+        if (
+            !_streams.TryAdd(
+                id,
+                new SocketStream(new HranaStream(resources, client with { Waiter = own }) { MayClose = true }, own)
+            )
+        )
         {
             throw StreamError($"stream {id} is already open");
         }
@@ -151,11 +148,6 @@ internal sealed class SocketStreams(
 /// <param name="permits">Counts the stream's outstanding requests.</param>
 internal sealed class SocketStream(HranaStream stream, StreamPermits permits) : IAsyncDisposable
 {
-    private static readonly TimeSpan CloseWaitMax = TimeSpan.FromMilliseconds(50);
-
-    // Whether the request after the last accepted one closes the stream; null if that doesn't matter.
-    private TaskCompletionSource<bool>? _closesNext;
-
     internal HranaStream Stream => stream;
 
     internal StreamPermits Permits => permits;
@@ -166,51 +158,9 @@ internal sealed class SocketStream(HranaStream stream, StreamPermits permits) : 
     /// <summary>The open cursor, if any.</summary>
     internal HranaCursor? Cursor { get; set; }
 
-    /// <summary>Accepts a request, and returns the delegate that runs it.</summary>
-    /// <remarks>
-    /// libSQL's client runs each <c>execute()</c> on a new stream, and sends the close without waiting for the response
-    /// (ws.ts in libsql-client-ts). The application may still expect its temporary table to last. So a request that
-    /// creates one waits briefly for a close, and is then checked like any request without a connection.
-    /// </remarks>
-    internal Func<HranaWriter, ValueTask> Accept(HranaRequest request, int id, CancellationToken aborted)
-    {
-        ExpectMore();
-        _closesNext = CreatesTemporary(request) ? new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
-        Task<bool>? closesNext = _closesNext?.Task;
-        return async writer =>
-        {
-            stream.IsClosing = closesNext is not null && stream.IsAutocommit && await WaitAsync(closesNext, aborted);
-            await stream.RespondAsync(request, writer, id, aborted);
-        };
-    }
-
-    internal void ExpectClose() => _closesNext?.TrySetResult(true);
-
-    internal void ExpectMore() => _closesNext?.TrySetResult(false);
-
     public async ValueTask DisposeAsync()
     {
         await (Cursor?.DisposeAsync() ?? ValueTask.CompletedTask);
         await stream.DisposeAsync();
-    }
-
-    private static bool CreatesTemporary(HranaRequest request) =>
-        request.Kind == HranaKind.Sequence
-            ? SqlStatement
-                .FromUtf8(request.Text.Sql.GetValueOrDefault())
-                .Split()
-                .Any(static each => StatementInfo.Of(each.Sql).CreatesTemporary)
-            : request.Statement?.Text.Sql is { } sql && TemporaryStatements.CreatedName(sql.Span) is not null;
-
-    private static async Task<bool> WaitAsync(Task<bool> closesNext, CancellationToken aborted)
-    {
-        try
-        {
-            return await closesNext.WaitAsync(CloseWaitMax, aborted);
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
     }
 }

@@ -21,6 +21,11 @@ internal interface ISqlConnection : IAsyncDisposable
     bool IsClosing { get; set; }
 
     /// <summary>
+    /// Whether the connection may close after the next call, which therefore must not commit an unused temporary copy.
+    /// </summary>
+    bool MayClose { get; set; }
+
+    /// <summary>
     /// The state with which another connection, on any node, can replace this one. Null if a transaction is open or a
     /// temporary object exists.
     /// </summary>

@@ -26,6 +26,8 @@ internal sealed class LibsqlConnection(
 
     public bool IsClosing { get; set; }
 
+    public bool MayClose { get; set; }
+
     public PortableState? Portable => IsAutocommit && _missingCopies.IsEmpty ? PortableState.Of(Memory) : null;
 
     private ConnectionMemory Memory => _connection.Memory;
@@ -44,12 +46,19 @@ internal sealed class LibsqlConnection(
         ConnectionStatement[] all = await PrepareAsync([.. split.Select(static each => each.Statement)], cancellation);
         var results = new List<SqlResult>();
         long steps = 0;
+        int lastUse =
+            MayClose && all.Any(static each => each.Info.CreatesTemporary)
+                ? TemporaryUses.FindLast(
+                    all.Select(static each => new ReadOnlyMemory<byte>(NameText.Bytes(each.Statement.Sql)))
+                )
+                : 0;
         try
         {
             for (int at = 0; at < all.Length && results is not [.., SqlFailure]; )
             {
                 int end = at + CountJoined(all, at);
                 Memory.Future = end < all.Length ? ConnectionFuture.NeedsTemporary : AfterRequest;
+                Memory.MayEnd = MayClose && end > lastUse;
                 ExecutionOptions options = end > at + 1 ? ExecutionOptions.Atomic : ExecutionOptions.None;
                 SqlAnswer answer = (await RunAsync(all[at..end], options, cancellation)).First;
                 results.AddRange(
@@ -83,7 +92,7 @@ internal sealed class LibsqlConnection(
             throw new InvalidOperationException("Can't run an atomic batch while a transaction is open.");
         }
 
-        Memory.Future = AfterRequest;
+        (Memory.Future, Memory.MayEnd) = (AfterRequest, MayClose);
         PragmaFlags keys = Memory.Pragmas & PragmaFlags.ForeignKeysOff;
         SqlResponse response = await RunAsync(
             await PrepareAsync(statements, cancellation),
@@ -101,7 +110,7 @@ internal sealed class LibsqlConnection(
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
-        Memory.Future = ConnectionFuture.Continues;
+        (Memory.Future, Memory.MayEnd) = (ConnectionFuture.Continues, MayClose);
         SqlResponse response = await RunAsync(
             await PrepareAsync([statement], cancellation),
             ExecutionOptions.Streamed,

@@ -24,6 +24,9 @@ internal sealed class ConnectionMemory
     /// <summary>What follows the next commit, which determines the fate of large temporary objects.</summary>
     internal ConnectionFuture Future { get; set; }
 
+    /// <inheritdoc cref="ConnectionState.MayEnd"/>
+    internal bool MayEnd { get; set; }
+
     /// <summary>Whether the cluster is known to apply and return the state.</summary>
     internal bool IsCarried { get; set; }
 
@@ -103,7 +106,12 @@ internal sealed class ConnectionMemory
             };
         }
 
-        ConnectionState state = State with { TotalChanges = State.TotalChanges - _totalOffset, Future = Future };
+        ConnectionState state = State with
+        {
+            TotalChanges = State.TotalChanges - _totalOffset,
+            Future = Future,
+            MayEnd = MayEnd,
+        };
         SqlResponse response = await send(
             sent,
             !isFirst ? state with { Temporary = null }

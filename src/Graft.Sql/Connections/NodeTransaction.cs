@@ -20,7 +20,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
     private bool _usesTemporary = memory.State.HasTemporary;
 
     // The settings on the node; null until the node has received the connection's state.
-    private (PragmaFlags Pragmas, ConnectionFuture Future)? _applied;
+    private (PragmaFlags Pragmas, ConnectionFuture Future, bool MayEnd)? _applied;
 
     /// <summary>Whether a node runs the transaction.</summary>
     internal bool HasBegun => _open is { Id: not 0 };
@@ -160,12 +160,12 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
     /// <returns>The error, or null on success.</returns>
     internal async ValueTask<SqlFailure?> CommitAsync(CancellationToken cancellation)
     {
-        // These two settings affect the checks at commit.
+        // These settings affect the checks at commit.
         bool isStale =
             _applied is { } applied
             && (
                 (applied.Pragmas ^ memory.Pragmas).HasFlag(PragmaFlags.DeferForeignKeys)
-                || (_usesTemporary && applied.Future != memory.Future)
+                || (_usesTemporary && (applied.Future, applied.MayEnd) != (memory.Future, memory.MayEnd))
             );
         if (
             (isStale ? (await ExecuteAsync([Nothing], ExecutionOptions.None, cancellation)).Failure : WhyEnded) is
@@ -296,14 +296,14 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
                 var request = new SqlRequest(sent)
                 {
                     AllOrNothing = true,
-                    Connection = _applied == (state.Pragmas, state.Future) ? null : state,
+                    Connection = _applied == (state.Pragmas, state.Future, state.MayEnd) ? null : state,
                 };
                 return isStreamed
                     ? await ReadAsync(await _open!.StreamAsync(request, cancellation))
                     : new SqlResponse(await _open!.ExecuteAsync(request, AnswerBytesMax, cancellation));
             }
         );
-        _applied = ((memory.Pragmas & ~Keys) | nodeKeys, memory.Future);
+        _applied = ((memory.Pragmas & ~Keys) | nodeKeys, memory.Future, memory.MayEnd);
         memory.Pragmas = (memory.Pragmas & ~Keys) | wantedKeys;
         return response;
     }

@@ -11,6 +11,7 @@ internal sealed record ConnectionState
 
     private const int FutureMask = 3;
     private const int UnchangedFlag = 4;
+    private const int MayEndFlag = 8;
 
     /// <summary>The state of a new connection.</summary>
     internal static ConnectionState Initial { get; } = new();
@@ -30,6 +31,12 @@ internal sealed record ConnectionState
     internal TemporaryImage? Temporary { get; init; }
 
     internal ConnectionFuture Future { get; init; }
+
+    /// <summary>
+    /// Whether the connection may end unannounced before any further use of its temporary objects. A commit then keeps
+    /// them as usual, but is refused if a request without a connection couldn't discard them.
+    /// </summary>
+    internal bool MayEnd { get; init; }
 
     /// <summary>
     /// In a response, whether the request changed nothing. A client may read the end of a streamed result after later
@@ -52,11 +59,12 @@ internal sealed record ConnectionState
     internal static ConnectionState Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new SqlByteReader(bytes);
-        long flags = reader.ReadNumber("the flags of a connection", 0, FutureMask | UnchangedFlag);
+        long flags = reader.ReadNumber("the flags of a connection", 0, FutureMask | UnchangedFlag | MayEndFlag);
         var state = new ConnectionState
         {
             Future = (ConnectionFuture)(flags & FutureMask),
             IsUnchanged = (flags & UnchangedFlag) != 0,
+            MayEnd = (flags & MayEndFlag) != 0,
             Pragmas = (PragmaFlags)reader.ReadNumber("the pragmas of a connection", 0, (long)PragmaFlags.All),
             LastRowId = reader.ReadInt64("a rowid"),
             Changes = reader.ReadNumber("a count of changes", 0, int.MaxValue),
@@ -78,7 +86,7 @@ internal sealed record ConnectionState
 
     internal void Write(SqlByteWriter writer)
     {
-        writer.WriteNumber((int)Future | (IsUnchanged ? UnchangedFlag : 0));
+        writer.WriteNumber((int)Future | (IsUnchanged ? UnchangedFlag : 0) | (MayEnd ? MayEndFlag : 0));
         writer.WriteNumber((int)Pragmas);
         writer.WriteInt64(LastRowId);
         writer.WriteNumber(Changes);

@@ -21,6 +21,12 @@ internal sealed class CarriedConnection(WriterSession session)
     internal bool OwnsTemporary =>
         _known is not null && (_known.Future != ConnectionFuture.OneShot || _before.Objects.Count > 0);
 
+    /// <summary>Whether the temporary objects may vanish unnoticed after the commit.</summary>
+    internal bool MayLoseTemporary => !OwnsTemporary || _known!.MayEnd;
+
+    /// <summary>Whether to track unused copies. A transaction may learn only at its commit that they matter.</summary>
+    internal bool TracksCopies => _before.Objects.Count == 0 || MayLoseTemporary;
+
     private bool Continues => _known?.Future is ConnectionFuture.Continues or ConnectionFuture.NeedsTemporary;
 
     /// <summary>Called when a request or transaction begins or restarts.</summary>
@@ -44,7 +50,15 @@ internal sealed class CarriedConnection(WriterSession session)
 
     /// <summary>Adopts the part of the state that a client can change during a transaction.</summary>
     internal void Continue(ConnectionState state) =>
-        (_known, Pragmas) = (_known! with { Pragmas = state.Pragmas, Future = state.Future }, state.Pragmas);
+        (_known, Pragmas) = (
+            _known! with
+            {
+                Pragmas = state.Pragmas,
+                Future = state.Future,
+                MayEnd = state.MayEnd,
+            },
+            state.Pragmas
+        );
 
     /// <summary>Records that a statement has set a pragma.</summary>
     internal void Set(PragmaFlags pragma, bool isOn) =>
@@ -107,6 +121,7 @@ internal sealed class CarriedConnection(WriterSession session)
             TotalChanges = Math.Clamp(session.Hooks.ConnectionChanges, 0, ConnectionState.TotalChangesMax),
             Pragmas = Pragmas,
             Future = known.Future,
+            MayEnd = known.MayEnd,
         };
         return isCommitted && _after is not null ? _known with { Temporary = _after }
             : _known == known ? _known with { IsUnchanged = true }

@@ -12,7 +12,7 @@ internal sealed partial class EntryExecutor
     /// a later statement that is meant for a discarded table would use the stored table that it hid.
     /// </remarks>
     internal string? WhyNotDiscardTemporary =>
-        _client.OwnsTemporary ? null
+        !_client.MayLoseTemporary ? null
         : session.Temporary.UnusedCopy is { } table ? SqlErrors.UnusedTemporaryCopy(table)
         : FindHiddenRelation() is { } name ? SqlErrors.TemporaryHidesStored(name)
         : null;
@@ -125,7 +125,7 @@ internal sealed partial class EntryExecutor
             return;
         }
 
-        if (_client.OwnsTemporary)
+        if (_client.OwnsTemporary && WhyNotDiscardTemporary is null)
         {
             if (WhyNotReturnTemporary() is { } tooLarge)
             {
@@ -147,7 +147,7 @@ internal sealed partial class EntryExecutor
 
     private void RecordCopies(SqliteStatement statement, StatementTraits traits, int code)
     {
-        if (session.Temporary.IsUsed && !_client.OwnsTemporary && code == ResultCode.Done)
+        if (session.Temporary.IsUsed && _client.TracksCopies && code == ResultCode.Done)
         {
             session.Temporary.RecordStatement(statement.Sql, WritesOnlyTemporary(traits), session.Names.Objects);
         }

@@ -331,6 +331,25 @@ public sealed class HranaHttpTests : IAsyncLifetime
         Assert.Equal(type.Length == 0, response.ToJsonString().Contains("\"message\"", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_stream_that_closes_cannot_leave_an_unused_copy()
+    {
+        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "Needs temporary tables.");
+        const string Copy = "CREATE TEMP TABLE parked AS SELECT a FROM t";
+        const string Commit = """{"type":"execute","stmt":{"sql":"COMMIT"}},{"type":"close"}""";
+        await ExecuteAsync("CREATE TABLE t AS SELECT 1 AS a");
+
+        object[] responses =
+        [
+            await Client.PostAsync("/v1/execute", $$$"""{"stmt":{"sql":"{{{Copy}}}"}}"""),
+            await Client.PostAsync("/", $$"""{"statements":["{{Copy}}","PRAGMA foreign_keys=on"]}"""),
+            await AskAsync($$"""{"type":"sequence","sql":"BEGIN; {{Copy}}; COMMIT; PRAGMA foreign_keys=on"}"""),
+            await PostAsync($$"""{"requests":[{"type":"sequence","sql":"BEGIN; {{Copy}}"},{{Commit}}]}"""),
+        ];
+
+        Assert.All(responses, static each => Assert.Contains("lost unused", each.ToString(), StringComparison.Ordinal));
+    }
+
     /// <summary>Clients describe a prepared statement, and run it only if that succeeds.</summary>
     [Theory]
     [InlineData("ALTER TABLE t ALTER COLUMN a TO a TEXT", 0)]

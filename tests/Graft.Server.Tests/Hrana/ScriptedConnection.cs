@@ -20,6 +20,8 @@ internal sealed class ScriptedConnection : ISqlConnection
 
     public bool IsClosing { get; set; }
 
+    public bool MayClose { get; set; }
+
     public bool IsAutocommit { get; private set; } = true;
 
     public ValueTask<SqlAnswer> ExecuteAsync(IReadOnlyList<SqlStatement> statements, CancellationToken cancellation)
