@@ -56,8 +56,13 @@ internal sealed class ApiServices : IAsyncDisposable
             _changeMeter = new ChangeMeter(cluster.Node, sqlite, _webhooks.Client, () => Changes.Streams);
         }
 
+        var temporary = new MemoryBudget(options.RequestsBytesMax / 2);
         Hrana = new HranaResources(
-            (client, lease) => new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter),
+            (client, lease) =>
+                new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter)
+                {
+                    TemporaryLease = new(temporary, client.Share),
+                },
             database,
             _bodies,
             _responses,

@@ -62,6 +62,25 @@ internal sealed class MemoryBudget(long max, long ofOneLeast = 0)
         }
     }
 
+    /// <summary>Whether an owner could use this much more memory within the limits.</summary>
+    internal bool HasAvailable(string owner, long bytes)
+    {
+        lock (_gate)
+        {
+            return bytes <= _free && _held.GetValueOrDefault(owner) + bytes <= PerOwnerMax;
+        }
+    }
+
+    /// <summary>Accounts for memory that is already in use, even if that exceeds the limits.</summary>
+    internal void Charge(string owner, long bytes)
+    {
+        lock (_gate)
+        {
+            _held[owner] = _held.GetValueOrDefault(owner) + bytes;
+            _free -= bytes;
+        }
+    }
+
     /// <summary>Releases memory.</summary>
     /// <param name="owner">The owner that was charged.</param>
     /// <param name="bytes">The amount, which must not exceed the amount reserved.</param>

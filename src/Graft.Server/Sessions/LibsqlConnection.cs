@@ -30,6 +30,9 @@ internal sealed class LibsqlConnection(
 
     public PortableState? Portable => IsAutocommit && _missingCopies.IsEmpty ? PortableState.Of(Memory) : null;
 
+    /// <summary>Accounts for the temporary objects; null for no limit.</summary>
+    internal TemporaryMemoryLease? TemporaryLease { get; init; }
+
     private ConnectionMemory Memory => _connection.Memory;
 
     private ConnectionFuture AfterRequest => IsClosing ? ConnectionFuture.OneShot : ConnectionFuture.Continues;
@@ -128,7 +131,11 @@ internal sealed class LibsqlConnection(
         }
     }
 
-    public ValueTask DisposeAsync() => _connection.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        TemporaryLease?.Update(null);
+        return _connection.DisposeAsync();
+    }
 
     public void ResumeFrom(PortableState state) => state.CopyTo(Memory);
 
@@ -184,7 +191,11 @@ internal sealed class LibsqlConnection(
             return SqlResponse.Of(refusal);
         }
 
-        SqlResponse response = await _connection.ExecuteAsync(statements, options, cancellation);
+        SqlResponse response =
+            !IsClosing && TemporaryLease?.Validate(statements) is { } exhausted
+                ? SqlResponse.Of(exhausted)
+                : await _connection.ExecuteAsync(statements, options, cancellation);
+        TemporaryLease?.Update(Memory.State.Temporary);
         if (!IsAutocommit)
         {
             _missingCopies.Clear();

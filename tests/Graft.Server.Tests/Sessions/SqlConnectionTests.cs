@@ -192,6 +192,36 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         Assert.Equal("[3]", await RunAsync("SELECT count(*) FROM t"));
     }
 
+    [Fact]
+    public async Task Temporary_objects_are_charged_until_they_are_dropped_or_their_connection_closes()
+    {
+        Assert.SkipUnless(_server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
+        const string Fill = "CREATE TEMP TABLE big AS SELECT zeroblob(5000)";
+        var budget = new MemoryBudget(4000);
+        await RunAsync("CREATE TABLE t(a)");
+        await using LibsqlConnection second = OpenCharged();
+        await using (LibsqlConnection first = OpenCharged())
+        {
+            Assert.Null(await FindErrorAsync(first, Fill));
+            Assert.Equal(ResultCode.Busy, await FindErrorAsync(first, "INSERT INTO big VALUES (1)"));
+            Assert.Equal(ResultCode.Busy, await FindErrorAsync(second, "CREATE TEMP TABLE copy AS SELECT a FROM t"));
+            Assert.Equal(ResultCode.Abort, await FindErrorAsync(second, "DELETE FROM t"));
+            Assert.Null(await FindErrorAsync(second, "INSERT INTO t VALUES (1)"));
+            Assert.Null(await FindErrorAsync(first, $"SELECT count(*) FROM big; DROP TABLE big; {Fill}"));
+        }
+
+        Assert.Null(await FindErrorAsync(second, Fill));
+
+        LibsqlConnection OpenCharged() =>
+            new(new ReplicatedDatabase(_server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"))
+            {
+                TemporaryLease = new(budget, "anybody"),
+            };
+
+        static async Task<int?> FindErrorAsync(LibsqlConnection connection, string sql) =>
+            (await connection.ExecuteAsync([new SqlStatement(sql)], Cancellation)).FirstFailure?.Code;
+    }
+
     internal static ISqlConnection Open(SqliteServer server) =>
         new LibsqlConnection(new ReplicatedDatabase(server.Server.Database), Caller.Anybody, ("anybody", "127.0.0.1"));
 
