@@ -73,7 +73,13 @@ internal sealed class CommitQueue(
             {
                 try
                 {
-                    isOver = isOver || !await TakeAsync(message, ended);
+                    if (!isOver && !await TakeAsync(message, ended))
+                    {
+                        isOver = true;
+                        string reason =
+                            $"Graft stopped the application, because a commit to {name} couldn't be confirmed.";
+                        control.Abort($"{reason} {_commit?.Reason}".TrimEnd());
+                    }
                 }
                 catch (OperationCanceledException)
                 {

@@ -14,4 +14,11 @@ internal interface IRunControl
     /// <summary>Kills the application, and counts a failure on this machine.</summary>
     /// <param name="reason">What failed and what to do, as complete sentences.</param>
     void Fail(string reason);
+
+    /// <summary>
+    /// Kills the application because its commits can't continue. This counts as a failure only if nothing else, such as
+    /// a leader change or a shutdown, explains the end of the run.
+    /// </summary>
+    /// <param name="reason">The explanation to report instead of the exit code, as complete sentences.</param>
+    void Abort(string reason);
 }

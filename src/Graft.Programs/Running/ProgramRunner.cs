@@ -109,7 +109,7 @@ internal sealed class ProgramRunner(
                 failure =
                     interruption is not null ? null
                     : unhealthy is not null ? new RunFailure(unhealthy, IsUnhealthy: true)
-                    : new RunFailure(program.Failure ?? RunFailure.DescribeExit(exitCode));
+                    : new RunFailure(program.Failure ?? program.AbortReason ?? RunFailure.DescribeExit(exitCode));
                 string next = interruption ?? "The application will be restarted.";
                 if (exitCode is { } code)
                 {

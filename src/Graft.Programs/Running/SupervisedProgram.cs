@@ -73,6 +73,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// <summary>Why the application was killed through no fault of its own or of this machine, or null.</summary>
     internal string? Interruption => Volatile.Read(ref _end) is { IsFailure: false } end ? end.Reason : null;
 
+    /// <summary>The reason given to <see cref="Abort"/>, or null.</summary>
+    internal string? AbortReason { get; private set; }
+
     /// <summary>Whether a file or directory was replaced from outside during the run.</summary>
     internal bool HasForeignFile { get; private set; }
 
@@ -176,6 +179,12 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     public void Fail(string reason)
     {
         RecordEnd(reason, isFailure: true);
+        Link.Kill();
+    }
+
+    public void Abort(string reason)
+    {
+        AbortReason ??= reason;
         Link.Kill();
     }
 

@@ -179,6 +179,20 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         Assert.Equal([Name, $"foreign {Name}: It differs."], _events);
     }
 
+    [Fact]
+    public async Task A_commit_that_ends_the_run_gives_the_reason_before_the_application_is_killed()
+    {
+        await new PageLog(_log, TimeProvider.System).BeginRunAsync(Cancellation);
+        byte[] kill = new byte[MessageHeader.Size];
+        using CancellationTokenSource limit = HangLimit.Start();
+
+        SendPages(SupervisorMessage.Pages, Last, (1, Transaction.DrawFirstPage(_random, 2)));
+
+        Assert.Equal(kill.Length, await _supervisor.ReceiveAsync(kill, limit.Token));
+        Assert.Equal((byte)NodeMessage.Lease, MessageHeader.Read(kill).Kind);
+        Assert.StartsWith("aborted: Graft stopped the application", Assert.Single(_events), StringComparison.Ordinal);
+    }
+
     void ICommitObserver.Add(ReadOnlySpan<uint> numbers, ReadOnlySpan<byte> pages) { }
 
     void ICommitObserver.Commit(uint size) { }
@@ -196,6 +210,8 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     void IRunControl.Foreign(string path, string reason) => _events.Add($"foreign {path}: {reason}");
 
     void IRunControl.Fail(string reason) => _events.Add($"failed: {reason}");
+
+    void IRunControl.Abort(string reason) => _events.Add($"aborted: {reason}");
 
     // Sends the last part, and returns the decision.
     private async Task<bool> ExchangeAsync(SupervisorMessage kind, int flags, params (uint Number, byte[] Page)[] pages)
