@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 
 namespace Graft.Data.Tests;
@@ -46,7 +47,10 @@ public sealed class ConcurrentTransactionTests
     public async Task Synchronous_transactions_take_turns()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using GraftTestServer server = await GraftTestServer.StartAsync(cancellation: cancellation);
+        await using GraftTestServer server = await GraftTestServer.StartAsync(
+            new() { Configure = static options => options.DefaultTimeout = HangLimit.Duration },
+            cancellation
+        );
         await server.Server.Database.SetClusterSettingAsync(
             ClusterSetting.WriteLock,
             ClusterSetting.WriteLock.Max,

@@ -18,7 +18,10 @@ public sealed class ConnectionDifferentialTests
     public async Task Scripts_have_the_same_outcomes_as_in_SQLite(ReplicationMode mode, bool isLibsql)
     {
         await using GraftTestServer server = await GraftTestServer.StartAsync(
-            new GraftTestServerOptions { Configure = options => options.Replication = mode },
+            new GraftTestServerOptions
+            {
+                Configure = options => (options.Replication, options.DefaultTimeout) = (mode, HangLimit.Duration),
+            },
             Token
         );
         using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };

@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 
 [assembly: AssemblyFixture(typeof(Graft.Data.Tests.SharedServer))]
@@ -18,7 +19,12 @@ public sealed class SharedServer : IAsyncLifetime
         _server = await GraftTestServer.StartAsync(cancellation: cancellation);
 
         // The tests run in parallel, so one test's open transaction must not delay the others.
-        await _server.Server.Database.SetClusterSettingAsync(ClusterSetting.WriteLock, default, default, cancellation);
+        await _server.Server.Database.SetClusterSettingAsync(
+            ClusterSetting.WriteLock,
+            default,
+            new WriteOptions { Timeout = HangLimit.Duration },
+            cancellation
+        );
     }
 
     public ValueTask DisposeAsync() => _server!.DisposeAsync();

@@ -122,7 +122,11 @@ public sealed class LimitsTests
                 ("DOTNET_GCHeapHardLimit", heapBytesMax)
             );
             string address = (await node.ReadAsync("\"address\":\"", bound.Token)).Split('"')[0];
-            using var http = new HttpClient { BaseAddress = new Uri($"http://{address}") };
+            using var http = new HttpClient
+            {
+                BaseAddress = new Uri($"http://{address}"),
+                Timeout = HangLimit.Duration,
+            };
             await play(node, http, bound.Token);
         }
         finally

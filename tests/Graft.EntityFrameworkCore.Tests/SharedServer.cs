@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 using Microsoft.EntityFrameworkCore;
 
@@ -25,15 +26,16 @@ public sealed class SharedServer : IAsyncLifetime
     internal async Task<T> WithWriteLockAsync<T>(TimeSpan limit, Func<Task<T>> work)
     {
         SqliteDatabase database = _server!.Server.Database;
+        var options = new WriteOptions { Timeout = HangLimit.Duration };
         TimeSpan before = database.GetClusterSetting(ClusterSetting.WriteLock);
-        await database.SetClusterSettingAsync(ClusterSetting.WriteLock, limit, default, CancellationToken.None);
+        await database.SetClusterSettingAsync(ClusterSetting.WriteLock, limit, options, CancellationToken.None);
         try
         {
             return await work();
         }
         finally
         {
-            await database.SetClusterSettingAsync(ClusterSetting.WriteLock, before, default, CancellationToken.None);
+            await database.SetClusterSettingAsync(ClusterSetting.WriteLock, before, options, CancellationToken.None);
         }
     }
 

@@ -16,6 +16,9 @@ import { PrismaClient } from './prisma/client.cjs'
 const account = sqliteTable('account', { kind: text().primaryKey(), total: integer().notNull() })
 const entry = sqliteTable('entry', { writer: text().notNull(), number: integer().notNull() })
 
+// Prisma gives a transaction 5 s by default, and waiting for another writer's lock can take longer.
+const prismaLimits = { maxWait: 600_000, timeout: 600_000 }
+
 // For each kind of writer: the function that writes, and the function that closes the connection.
 const kinds = {
   client (url) {
@@ -76,7 +79,7 @@ const kinds = {
       const [{ total }] = await transaction.$queryRaw`SELECT total FROM account WHERE kind = 'prisma'`
       await transaction.$executeRaw`INSERT INTO entry VALUES (${writer}, ${number})`
       await transaction.$executeRaw`UPDATE account SET total = ${total + 1} WHERE kind = 'prisma'`
-    }), () => db.$disconnect()]
+    }, prismaLimits), () => db.$disconnect()]
   }
 }
 

@@ -255,7 +255,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         const int Streams = 200;
         await using SqliteServer leader = await StartLockingAsync(isAlone: !usesFollower);
         await using SqliteServer? follower = usesFollower
-            ? await SqliteServer.StartAsync(leader, configure: TestServer.BeCalm)
+            ? await SqliteServer.StartAsync(leader, configure: JoinAsLearner)
             : null;
         using ClientWebSocket socket = await ConnectAsync(follower ?? leader, "hrana3");
         await SendAsync(socket, Hello);
@@ -316,11 +316,25 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         Assert.Contains("database is locked", busy, StringComparison.Ordinal);
     }
 
+    // A leader change ends the lock. A sole voter never steps down, and this learner doesn't give up on it.
+    private static void JoinAsLearner(ServerOptions options)
+    {
+        (options.JoinAs, options.DefaultTimeout) = (MemberKind.Learner, HangLimit.Duration);
+        options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromMinutes(1);
+    }
+
     // With the maximum limit, no holder yields on a slow machine.
     private static async Task<SqliteServer> StartLockingAsync(bool isAlone)
     {
         Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "The write lock requires effects.");
-        SqliteServer server = await SqliteServer.StartAsync(configure: isAlone ? null : TestServer.BeCalm);
+        SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+        {
+            options.DefaultTimeout = HangLimit.Duration;
+            if (!isAlone)
+            {
+                TestServer.BeCalm(options);
+            }
+        });
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t AS SELECT 0 AS n"]""");
         await server.Server.Database.SetClusterSettingAsync(
             ClusterSetting.WriteLock,

@@ -57,7 +57,8 @@ public sealed class ActivityTests
         Task<string> endless = SendAsync();
         await FindAsync(server);
 
-        await WriteAsync(server, option);
+        // The waiter may start while it still counts as waiting, and must not be stopped on its own behalf.
+        await WriteAsync(server, "&time_limit=1h");
 
         Assert.Contains("kept other writes waiting for 0.001s", await endless, StringComparison.Ordinal);
         Assert.Equal(await endless, await SendAsync());

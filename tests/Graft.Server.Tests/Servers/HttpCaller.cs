@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -9,7 +10,7 @@ internal sealed class HttpCaller : IDisposable
     private readonly HttpClient _client;
 
     internal HttpCaller(Uri server, HttpMessageHandler handler) =>
-        _client = new HttpClient(handler) { BaseAddress = server };
+        _client = new HttpClient(handler) { BaseAddress = server, Timeout = HangLimit.Duration };
 
     /// <summary>Sends a request and returns the status and body, separated by a space.</summary>
     internal async Task<string> AskAsync(

@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -30,7 +31,9 @@ public sealed class NumberedWritesTests
     [InlineData(10, true, false)]
     public async Task Only_the_default_timeout_is_extended_for_a_running_write(int seconds, bool mayRun, bool succeeds)
     {
-        await using SqliteServer server = await SqliteServer.StartAsync();
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.DefaultTimeout = HangLimit.Duration
+        );
         var time = new SteppedTime();
         var writes = new NumberedWrites(server.Server.Database.Group, time) { MayStillRun = () => mayRun };
 
