@@ -20,6 +20,7 @@ public sealed class CommandTests : IAsyncDisposable
         await _nodes.StartAsync(1);
         string[] peer = ["-c", _nodes.Addresses[0], "--timeout", HangLimit.Argument];
         const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 10000000";
+        await _nodes.ExpectAsync(0, ["configuration", "set", "write-time-limit=0", .. peer]);
 
         GraftCommand some = await _nodes.ExpectAsync(0, ["command", $"{Many[..^1]}) SELECT max(i) FROM n", .. peer]);
         GraftCommand many = await _nodes.ExpectAsync(7, ["command", $"{Many}) SELECT max(i) FROM n", .. peer]);
