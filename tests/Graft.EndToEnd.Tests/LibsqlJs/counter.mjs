@@ -4,7 +4,7 @@ import { createClient } from '@libsql/client'
 // Runs 100 concurrent read-modify-write transactions over each transport, spread over all nodes. None may need a
 // retry unless a node loses its leader, which happens on a busy machine.
 const addresses = process.argv.slice(2)
-const conflicts = []
+const retries = []
 
 // The query makes the node learn of the latest election.
 async function readTerm () {
@@ -22,12 +22,9 @@ async function increment (client) {
       await transaction.execute({ sql: 'UPDATE counter SET n = ?', args: [n + 1] })
       return await transaction.commit()
     } catch (error) {
-      // The same code without these words means that the cluster was unavailable.
       assert.equal(error.code, 'SQLITE_BUSY', error)
-      if (error.message.includes('database is locked')) {
-        conflicts.push(error.message)
-        assert.ok(conflicts.length < 100, error)
-      }
+      retries.push(error.message)
+      assert.ok(retries.filter(message => message.includes('database is locked')).length < 100, error)
     } finally {
       transaction.close()
     }
@@ -60,7 +57,7 @@ try {
 
 // A follower can lose contact with the leader without an election.
 if (await readTerm() === term) {
-  assert.deepEqual(conflicts.filter(message => !message.includes('or was unreachable')), [])
+  assert.deepEqual(retries.filter(message => !message.includes('or was unreachable')), [])
 }
 
 console.log('All of it went.')
