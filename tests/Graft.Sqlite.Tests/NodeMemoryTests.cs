@@ -77,7 +77,10 @@ public sealed class NodeMemoryTests
     public async Task A_shortage_in_a_transaction_is_not_reported_as_a_conflict(string sql)
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            new SqlTransactionOptions(),
+            Cancellation
+        );
 
         await Assert.ThrowsAsync<TransactionRefusedException>(async () =>
             await transaction.CallAsync(TestDatabase.Request(sql), 1000, Cancellation)
@@ -93,7 +96,7 @@ public sealed class NodeMemoryTests
         List<OpenTransaction> open = [];
         for (int i = 0; i < 12; i++)
         {
-            open.Add(await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions()));
+            open.Add(await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions(), Cancellation));
             await open[i].CallAsync(TestDatabase.Request("UPDATE d SET n=zeroblob(1000000)"), 1000, Cancellation);
         }
 

@@ -157,7 +157,8 @@ public sealed class TimeLimitTests
     {
         await using TestDatabase database = await OpenAsync();
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
-            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(2) }
+            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(2) },
+            TestContext.Current.CancellationToken
         );
         Task call = Task.Run(() =>
             transaction.CallAsync(TestDatabase.Request(Endless), 1000, CancellationToken.None).AsTask()
@@ -173,7 +174,8 @@ public sealed class TimeLimitTests
     private static async Task<SqlAnswer> InTransactionAsync(TestDatabase database, SqlRequest request, TimeSpan limit)
     {
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
-            new SqlTransactionOptions { TimeLimit = limit }
+            new SqlTransactionOptions { TimeLimit = limit },
+            TestContext.Current.CancellationToken
         );
         SqlAnswer answer = SqlWire.DecodeAnswer(await transaction.CallAsync(request, 1000, CancellationToken.None));
         if (answer.FirstFailure is not null)

@@ -14,7 +14,10 @@ public sealed class HeldThreadTests
     public async Task A_compiled_statement_and_the_commit_wait_for_no_other_thread()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(Holding);
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            Holding,
+            TestContext.Current.CancellationToken
+        );
         await CallAsync(transaction, Grow, "b");
 
         // The thread that compiled the statement may not have returned to its queue yet.
@@ -36,7 +39,10 @@ public sealed class HeldThreadTests
     public async Task A_value_that_grows_while_a_compiled_statement_runs_is_committed_whole()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(Holding);
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            Holding,
+            TestContext.Current.CancellationToken
+        );
 
         string[] lengths = new string[3];
         for (int round = 0; round < lengths.Length; round++)
@@ -55,12 +61,18 @@ public sealed class HeldThreadTests
     public async Task A_statement_that_was_compiled_for_an_earlier_transaction_sees_a_changed_schema()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction first = await database.Machine.Transactions.BeginAsync(Holding);
+        OpenTransaction first = await database.Machine.Transactions.BeginAsync(
+            Holding,
+            TestContext.Current.CancellationToken
+        );
         string before = await CallAsync(first, "SELECT * FROM t");
         await first.EndAsync();
         await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b DEFAULT 7");
 
-        OpenTransaction second = await database.Machine.Transactions.BeginAsync(Holding);
+        OpenTransaction second = await database.Machine.Transactions.BeginAsync(
+            Holding,
+            TestContext.Current.CancellationToken
+        );
         string after = await CallAsync(second, "SELECT * FROM t");
 
         Assert.Equal(await database.RowsAsync("SELECT a FROM t"), before);

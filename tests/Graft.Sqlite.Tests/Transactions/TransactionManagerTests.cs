@@ -16,8 +16,14 @@ public sealed class TransactionManagerTests
         var clock = new MovingClock();
         await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Time = clock });
         TransactionManager desk = database.Machine.Transactions;
-        OpenTransaction first = await desk.BeginAsync(new SqlTransactionOptions());
-        OpenTransaction idle = await desk.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction first = await desk.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
+        OpenTransaction idle = await desk.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
         await first.EndAsync();
         bool wasIdleOpen = true;
         clock.Looked = () =>
@@ -27,7 +33,8 @@ public sealed class TransactionManagerTests
         };
 
         OpenTransaction slow = await desk.BeginAsync(
-            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(life) }
+            new SqlTransactionOptions { LifeMax = TimeSpan.FromSeconds(life) },
+            TestContext.Current.CancellationToken
         );
 
         Assert.False(wasIdleOpen);
@@ -52,7 +59,10 @@ public sealed class TransactionManagerTests
                 TemporaryBytesMax = 8 << 20,
             }
         );
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
         SqlRequest request = TestDatabase.Request(
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 100) SELECT count(*) FROM (SELECT "
                 + "randomblob(1000000) b FROM n ORDER BY b)"
@@ -81,7 +91,10 @@ public sealed class TransactionManagerTests
                 + " SELECT raise(ROLLBACK, 'no'); END"
         );
         TransactionManager desk = database.Machine.Transactions;
-        OpenTransaction lost = await desk.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction lost = await desk.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal("changed 1 last 1", await CallAsync(lost, "INSERT INTO r VALUES (1, 1, 2)"));
         Assert.StartsWith("error", await CallAsync(lost, sql), StringComparison.Ordinal);
         await lost.EndAsync();
@@ -89,7 +102,10 @@ public sealed class TransactionManagerTests
 
         for (int i = 0; i < 3; i++)
         {
-            OpenTransaction next = await desk.BeginAsync(new SqlTransactionOptions());
+            OpenTransaction next = await desk.BeginAsync(
+                new SqlTransactionOptions(),
+                TestContext.Current.CancellationToken
+            );
             Assert.Equal("changed 1 last 2", await CallAsync(next, "INSERT INTO other VALUES (2)"));
             Assert.Equal("1\n2", await CallAsync(next, "SELECT a FROM other"));
             await next.EndAsync();
