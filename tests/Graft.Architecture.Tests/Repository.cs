@@ -183,8 +183,10 @@ internal static class Repository
         ["Graft"] =
         [
             ".",
+            "Text",
             "Errors",
             "Status",
+            "Health",
             "Scheduling",
             "Telemetry",
             "Disk",

@@ -205,6 +205,9 @@ public sealed record NodeVitals
     /// <summary>The number of holders from which this node has taken the write lock as the leader.</summary>
     internal long? WriteLockYields { get; init; }
 
+    /// <summary>The facts that only health rules read. Empty before 0.4.0.</summary>
+    internal FactSet Facts { get; init; } = FactSet.Empty;
+
     /// <summary>The node's wall-clock time.</summary>
     public DateTimeOffset? Clock { get; init; }
 
@@ -415,7 +418,7 @@ public sealed record NodeVitals
         byte[] priority = LeaderPriority == 0 ? [] : EncodePair(PriorityField, LeaderPriority, LeaderPriorityObstacle);
         byte[] disk = DiskGrowth is { } growth ? EncodePair(DiskGrowthField, growth, DiskHolders) : [];
         byte[] low = IsDiskLow ? [DiskLowField, 1] : [];
-        return [.. body.AsSpan(0, writer.Position), .. priority, .. disk, .. low];
+        return [.. body.AsSpan(0, writer.Position), .. priority, .. disk, .. low, .. Facts.Encode()];
     }
 
     private static byte[] EncodePair(byte field, long number, string text)
@@ -462,6 +465,7 @@ public sealed record NodeVitals
     private static NodeVitals With(NodeVitals vitals, byte field, string text) =>
         field switch
         {
+            FactSet.Field => vitals with { Facts = vitals.Facts.With(text) },
             PriorityObstacleField => vitals with { LeaderPriorityObstacle = text },
             DiskHoldersField => vitals with { DiskHolders = text },
             FirstText => vitals with { Name = text },

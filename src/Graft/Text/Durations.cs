@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Graft.Cli;
+namespace Graft;
 
 /// <summary>Parses and formats durations such as 500ms, 5s, 1.5m and 2h.</summary>
 internal static class Durations

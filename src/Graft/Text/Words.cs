@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Graft.Cli;
+namespace Graft;
 
 /// <summary>Formats numbers for messages, and wraps text.</summary>
 internal static class Words

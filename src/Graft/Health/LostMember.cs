@@ -1,7 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Cli;
+namespace Graft;
 
 /// <summary>Advice for an unresponsive member.</summary>
 /// <remarks>
@@ -13,10 +13,10 @@ internal static class LostMember
     /// <summary>Returns advice and a suggested command.</summary>
     /// <param name="view">The members.</param>
     /// <param name="member">The unresponsive member.</param>
-    /// <param name="commandSuffix">The suffix for suggested commands (<see cref="SeedList.CommandSuffix"/>).</param>
+    /// <param name="commandSuffix">The suffix for suggested commands (<see cref="ClusterFacts.CommandSuffix"/>).</param>
     internal static (string Text, string Command) Advice(MembersView view, MemberView member, string commandSuffix)
     {
-        string name = NodeNames.Name(member);
+        string name = MemberText.Name(member);
 
         // Detect a node that lost its disk and rejoined under a new ID. The successor is the member that was heard from
         // more recently: a joining successor may not have responded yet, while the old member still appears to be up.
@@ -29,7 +29,7 @@ internal static class LostMember
                     && view.IsUp(other)
                     && other.SilentFor < member.SilentFor
                 );
-        string remove = $"graft member remove {NodeNames.Unique(view, member)}{commandSuffix}";
+        string remove = $"graft member remove {MemberText.Unique(view, member)}{commandSuffix}";
         if (successor is not null)
         {
             string when = Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";

@@ -1,0 +1,144 @@
+using System.Globalization;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Checks that the cluster's writes are being archived, if any node has an archive configured.</summary>
+internal static class ArchiveRules
+{
+    internal static readonly ConditionKind Archive = new(
+        "archive",
+        HealthQuestion.Restore,
+        "A node can't use the [archive](continuous-backup.md), or the newest writes can't be restored. A lag "
+            + "of more than a minute warns.",
+        "The condition gives the storage's error and the remedy."
+    );
+
+    internal static readonly ConditionKind Archives = new(
+        "archives",
+        HealthQuestion.Restore,
+        "Some nodes have no archive, or another one.",
+        "Start all nodes with the same `--archive`."
+    );
+
+    internal static readonly ConditionKind Unverified = new(
+        "archive-unverified",
+        HealthQuestion.Restore,
+        "No other node has read the uploads back yet.",
+        "Wait. If this persists, check that all nodes use the same storage."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Archive, Archives, Unverified]);
+
+    private const string Headline = "the archive is failing";
+
+    // Verification normally takes up to 20 seconds.
+    private static readonly TimeSpan LagMax = TimeSpan.FromMinutes(1);
+
+    internal static string DescribeRange(ArchiveVerdict archive) =>
+        archive is { Since: { } since, Until: { } until }
+            ? string.Create(CultureInfo.InvariantCulture, $"restorable from {since:u} to {until:u}")
+            : $"restorable up to entry {Words.Number(archive.Entry ?? 0)}";
+
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
+    {
+        List<ClusterFacts.Report> archiving = facts.Reports.FindAll(static each => each.Vitals.Archive.Length > 0);
+        if (archiving.Count == 0)
+        {
+            yield break;
+        }
+
+        if (
+            archiving.FindAll(each => facts.HasProgram && !ArchiveVerdict.ArchivesProgram(each.Vitals))
+            is [_, ..] others
+        )
+        {
+            yield return Archives
+                .Failing(
+                    $"the archive of {MemberText.Names(others)} doesn't contain the application's data",
+                    "only graft run of version 0.3.0 or later archives it. Upgrade these nodes, or remove their "
+                        + "archive setting"
+                )
+                .Announced(Headline);
+            yield break;
+        }
+
+        foreach ((MemberFacts member, NodeVitals vitals) in archiving)
+        {
+            if (vitals.ArchiveTrouble.Length > 0)
+            {
+                TimeSpan? duration = vitals.Clock - vitals.ArchiveTroubleSince;
+                string reason =
+                    $"{member.Name} reports that the archive has been failing"
+                    + (duration is { } time ? $" for {Durations.Roughly(time)}" : "");
+                yield return Archive.Failing(reason, vitals.ArchiveTrouble).Announced(Headline) with
+                {
+                    Member = member,
+                    Duration = duration,
+                };
+            }
+        }
+
+        Condition? mismatch = FindMismatch(facts, archiving);
+        if (mismatch is not null)
+        {
+            yield return mismatch;
+        }
+
+        var archive = ArchiveVerdict.Of(facts.Vitals);
+        if (archive.State is ArchiveState.Unverified or ArchiveState.Unverifiable)
+        {
+            // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
+            ConditionState state =
+                archive.State == ArchiveState.Unverified ? ConditionState.Unknown : ConditionState.Warning;
+            yield return Unverified.In(
+                state,
+                $"the archive in {archive.Location} is not verified yet",
+                archive.Why
+            ) with
+            {
+                Hint = "",
+            };
+        }
+        else if (archive.State == ArchiveState.Verified && mismatch is null)
+        {
+            yield return Archive.In(
+                archive.Lag > LagMax ? ConditionState.Warning : ConditionState.Ok,
+                archive.Lag switch
+                {
+                    null => $"writes are archived in {archive.Location} up to entry {Words.Number(archive.Entry ?? 0)}",
+                    { Ticks: 0 } => $"all writes are archived in {archive.Location}",
+                    { } lag => $"writes are archived in {archive.Location}, with a lag of {Durations.Roughly(lag)}",
+                },
+                DescribeRange(archive)
+            );
+        }
+    }
+
+    private static Condition? FindMismatch(ClusterFacts facts, List<ClusterFacts.Report> archiving)
+    {
+        // A server that is still starting reports no version, and no archive either.
+        List<ClusterFacts.Report> without = facts.Reports.FindAll(each =>
+            each.Vitals is { Archive: "", IsWitness: false, Version.Length: > 0 }
+            && (!facts.HasProgram || each.Vitals.Program.Length > 0)
+        );
+        if (without.Count > 0)
+        {
+            return Archives
+                .Failing(
+                    $"{MemberText.Names(without)} {(without.Count == 1 ? "has" : "have")} no archive configured, but "
+                        + "the other nodes do",
+                    "writes are not archived while such a node is the leader. Start all nodes with the same --archive"
+                )
+                .Announced(Headline);
+        }
+
+        string[] locations = [.. archiving.Select(static each => each.Vitals.Archive).Distinct(StringComparer.Ordinal)];
+        return locations.Length == 1
+            ? null
+            : Archives.Warning(
+                $"nodes have different archives: {string.Join(", ", locations)}",
+                "each archive contains only the writes of some leaders. Start all nodes with the same --archive"
+            );
+    }
+}

@@ -1,0 +1,63 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Checks that a cluster without an archive has a recent backup.</summary>
+internal static class BackupRules
+{
+    internal static readonly ConditionKind Backup = new(
+        "backup",
+        HealthQuestion.Restore,
+        "The cluster has no archive, and no backup from the last two days.",
+        "[Make a backup](backup.md)."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Backup]);
+
+    /// <summary>Returns the latest backup's age by the clock of the node that served it, or null if unknown.</summary>
+    internal static TimeSpan? FindAge(List<NodeVitals> nodes)
+    {
+        TimeSpan? least = null;
+        foreach (NodeVitals vitals in nodes)
+        {
+            if (vitals is { BackupAt: { } at, Clock: { } now } && !(now - at >= least))
+            {
+                least = now - at;
+            }
+        }
+
+        return least;
+    }
+
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
+    {
+        List<NodeVitals> nodes = facts.Vitals;
+        TimeSpan? age = FindAge(nodes);
+        bool isArchived = nodes.Exists(each =>
+            each.Archive.Length > 0 && (ArchiveVerdict.ArchivesProgram(each) || !facts.HasProgram)
+        );
+        if (
+            facts.BackupAgeMax is not { } limit
+            || nodes.Count == 0
+            || isArchived
+            || (age is null && facts.Age <= limit)
+        )
+        {
+            yield break;
+        }
+
+        string reason = age is { } past
+            ? $"last backup {Durations.Roughly(past)} ago"
+            : "no node has a record of a backup";
+        yield return age <= limit
+            ? Backup.Ok(reason)
+            : Backup.Warning(
+                reason,
+                $"make a backup. The last backup should be no older than {Durations.Roughly(limit)}; "
+                    + "use --backup-age to change this limit",
+                nodes.Exists(static each => each.ProgramRoots.Length > 0)
+                    ? $"graft backup --all DIRECTORY{facts.CommandSuffix}"
+                    : $"graft backup FILE{facts.CommandSuffix}"
+            );
+    }
+}

@@ -1,0 +1,77 @@
+namespace Graft;
+
+/// <summary>Reports the facts that couldn't be collected, so that their absence doesn't pass for health.</summary>
+internal static class EvidenceRules
+{
+    internal static readonly ConditionKind Gap = new(
+        "health-unknown",
+        HealthQuestion.Write,
+        "A member sent no health report, or a leader didn't report the voters' progress.",
+        "Check again. If this persists, check the network and the nodes' logs."
+    );
+
+    internal static readonly ConditionKind GroupsUnknown = new(
+        "groups-unknown",
+        HealthQuestion.Write,
+        "No member listed the application's Raft groups.",
+        "Run the command from a machine that can connect to the leader."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Gap, GroupsUnknown]);
+
+    private const string Retry = "check again; if this persists, check the network and the nodes' logs";
+
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
+    {
+        if (facts.Default.View is null && !facts.HearsLeader)
+        {
+            yield break;
+        }
+
+        List<MemberFacts> silent = [.. facts.Members.Where(static member => member is { IsUp: true, Vitals: null })];
+        List<MemberFacts> needed = silent.FindAll(static member =>
+            member is { Member.IsVoter: true, IsOutOfReach: false }
+        );
+        if (FindGap(facts, needed) is { } gap)
+        {
+            yield return Gap.Unknown($"the fault tolerance can't be verified: {gap}", Retry) with
+            {
+                Summary = gap,
+                Hint = "",
+            };
+        }
+
+        foreach (MemberFacts member in silent.Where(member => !needed.Contains(member)))
+        {
+            yield return Gap.Warning($"failed to get a health report from {member.Name}", Retry).On(member);
+        }
+
+        if (facts.WhyGroupsUnknown is { } reason)
+        {
+            Condition unknown = GroupsUnknown.Unknown(
+                $"the state of any groups other than the default group is unknown: {reason}",
+                "run this command from a machine that can connect to the leader"
+            );
+            yield return unknown with
+            {
+                Summary = $"the state of any other groups is unknown: {reason}",
+                Hint = "",
+            };
+        }
+    }
+
+    private static string? FindGap(ClusterFacts facts, List<MemberFacts> unreported)
+    {
+        List<GroupFacts> unverified = facts.Groups.FindAll(static group => group.Unverified.Count > 0);
+        MemberFacts? slow = facts.Members.FirstOrDefault(member =>
+            member is { IsUp: true, Member.IsVoter: true }
+            && unverified.Exists(group => group.Unverified.Contains(member.Id))
+        );
+        return facts.Default.View is null ? "the leader didn't report the members' progress"
+            : unreported.Count > 0 ? $"no health report from {MemberText.Names(unreported)}"
+            : facts.Pages is { View: null } || facts.Groups.Exists(static group => group.IsLagUnknown)
+                ? "the replication lag is unknown"
+            : slow is not null ? $"{slow.Name} hasn't acknowledged the latest entries yet"
+            : null;
+    }
+}

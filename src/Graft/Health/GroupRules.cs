@@ -1,0 +1,102 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Finds the ways in which an application's other Raft groups are worse off than the default group.</summary>
+internal static class GroupRules
+{
+    internal static readonly ConditionKind Leaderless = new(
+        "group-no-leader",
+        HealthQuestion.Write,
+        "A group other than the default group has no leader with a quorum.",
+        "Start the nodes that are down, and make sure that every node hosts the group."
+    );
+
+    internal static readonly ConditionKind Voters = new(
+        "group-voters",
+        HealthQuestion.Write,
+        "Such a group has an unresponsive voter, a member that the default group lacks, or a lower fault tolerance.",
+        "Start, add or remove the member."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Leaderless, Voters]);
+
+    // Groups with the same problem share a condition, so the number of conditions depends on the number of nodes and
+    // not on the number of groups.
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts) =>
+        facts.Others.Count == 0 || facts.Default.View is not { } view
+            ? []
+            : facts
+                .Others.SelectMany(group =>
+                    Compare(view, group.View).Select(found => found with { Groups = [group.Id] })
+                )
+                .GroupBy(static found => found.Reason, StringComparer.Ordinal)
+                .Select(same =>
+                    Complete(same.First() with { Groups = [.. same.SelectMany(static each => each.Groups)] }, facts)
+                );
+
+    private static Condition Complete(Condition found, ClusterFacts facts)
+    {
+        string reason = $"{MemberText.Groups(found.Groups)}: {found.Reason}";
+        string command = found.Command + facts.CommandSuffix;
+        return found with { Reason = reason, Summary = reason, Command = command, Hint = $"{found.Remedy}: {command}" };
+    }
+
+    private static Condition WithoutQuorum() =>
+        Leaderless.Failing(
+            "no leader with a quorum responds, so writes fail",
+            "start the nodes that are down, make sure that every node hosts these groups, and check again",
+            "graft status"
+        );
+
+    private static List<Condition> Compare(MembersView view, MembersView? group)
+    {
+        if (group is null)
+        {
+            return [WithoutQuorum()];
+        }
+
+        var count = VoterCount.Of(group);
+        List<Condition> found = count.HasQuorum ? [] : [WithoutQuorum()];
+        foreach (MemberView member in group.Members)
+        {
+            if (view.Find(member.Node) is not { } known)
+            {
+                // Use the ID, because a replacement may have the same name and address.
+                found.Add(
+                    Voters.Failing(
+                        $"{member.Node} is still a member, but is not in the default group",
+                        "remove the member from the remaining groups",
+                        $"graft member remove {member.Node}"
+                    )
+                );
+            }
+            else if (member.Member.IsVoter && !group.IsUp(member) && (view.IsUp(known) || !known.Member.IsVoter))
+            {
+                found.Add(
+                    Voters.Failing(
+                        $"the voter {MemberText.Unique(view, known)} is not responding",
+                        "make sure that the node is running and hosts these groups, and check again",
+                        "graft status"
+                    )
+                );
+            }
+        }
+
+        // An application may deliberately keep a group on fewer nodes, but one that tolerates no failure is at risk.
+        if (found.Count == 0 && count.Spare < VoterCount.Of(view).Spare)
+        {
+            found.Add(
+                Voters.In(
+                    count.Spare == 0 ? ConditionState.Failing : ConditionState.Warning,
+                    $"{count.Up}/{Words.Count(count.Voters, "voter")} up, "
+                        + $"tolerates {Words.Count(count.Spare, "failure")}",
+                    "wait for new nodes to join these groups, or add voters to them, and check again",
+                    "graft status"
+                )
+            );
+        }
+
+        return found;
+    }
+}

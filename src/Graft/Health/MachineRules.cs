@@ -1,0 +1,128 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Checks the disks and clocks of the members' machines.</summary>
+internal static class MachineRules
+{
+    internal static readonly ConditionKind Disk = new(
+        "disk",
+        HealthQuestion.Write,
+        "A node's disk is full. Warns if the data can grow by less than a tenth.",
+        "Free up or add disk space, or delete data. No restart is needed."
+    );
+
+    internal static readonly ConditionKind Flush = new(
+        "flush",
+        HealthQuestion.Write,
+        "A node's fsync latency (p99) exceeds 250 ms.",
+        "[Use a faster or less busy disk](slow.md)."
+    );
+
+    internal static readonly ConditionKind Clocks = new(
+        "clocks",
+        HealthQuestion.Write,
+        "The nodes' clocks differ by more than a second. Only `graft doctor` measures this.",
+        "Synchronize the clocks with chrony or ntpd."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Disk, Flush, Clocks]);
+
+    // The default size of a log segment. With less free space, a node of any release can't extend its log.
+    private const long SegmentBytes = 64 << 20;
+
+    // Leases and sessions are affected by clock drift, not offset, but an offset shows in the timestamps stored in
+    // rows.
+    private static readonly TimeSpan OffsetMax = TimeSpan.FromSeconds(1);
+
+    // A leader whose fsync latency exceeds this occasionally loses leadership unnecessarily.
+    private static readonly TimeSpan FlushMax = TimeSpan.FromMilliseconds(250);
+
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
+    {
+        List<ClusterFacts.Report> disks = facts.Reports.FindAll(static each =>
+            each.Vitals is { DiskFree: not null } or { IsDiskFull: true } or { IsDiskLow: true }
+        );
+        disks.Sort(static (one, other) => (one.Vitals.DiskFree ?? 0).CompareTo(other.Vitals.DiskFree ?? 0));
+        List<ClusterFacts.Report> low = disks.FindAll(static each => DiskVerdict.IsLow(each.Vitals));
+        foreach ((MemberFacts member, NodeVitals vitals) in low)
+        {
+            yield return OfLowDisk(member, vitals);
+        }
+
+        if (disks.Count > 0 && low.Count == 0)
+        {
+            string free = string.Join(", ", disks.Select(static each => Words.Bytes(each.Vitals.DiskFree ?? 0)));
+            yield return Disk.Ok($"disk space is sufficient: {free} free");
+        }
+
+        foreach ((MemberFacts member, NodeVitals vitals) in facts.Reports)
+        {
+            if (vitals.FlushSlow is { } slow && slow > FlushMax)
+            {
+                yield return Flush
+                    .Warning(
+                        $"{member.Name} has a slow disk: fsync latency (p99) is {Durations.Format(slow)}",
+                        "a slow disk delays writes and can cause leader elections:",
+                        "graft help slow"
+                    )
+                    .On(member);
+            }
+        }
+
+        if (OfClocks([.. facts.Members.Where(static member => member.ClockOffset is not null)]) is { } clocks)
+        {
+            yield return clocks;
+        }
+    }
+
+    private static Condition OfLowDisk(MemberFacts member, NodeVitals vitals)
+    {
+        string reason = vitals.DiskFree is { } free
+            ? $"{member.Name} has only {Words.Bytes(free)} of free disk space"
+            : $"{member.Name} is low on disk space";
+        string usage = vitals.DiskHolders.Length > 0 ? $". Disk usage: {vitals.DiskHolders}" : "";
+        if (!DiskVerdict.IsFull(vitals))
+        {
+            const string Need = "a snapshot and a restore each need as much free space as the database uses";
+            return Disk.Warning(reason, $"{Need}. Free up or add disk space{usage}").On(member);
+        }
+
+        string remedy = $"a node that runs out of disk space rejects writes. Free up or add disk space now{usage}";
+        return Disk.Failing(reason, remedy) with
+        {
+            Member = member,
+            DisablesMember = vitals.IsDiskFull || vitals.DiskFree < SegmentBytes,
+            Hint =
+                $"free up disk space on {member.Name}; a node rejects writes when its disk is full"
+                + (usage.Length > 0 ? $"\ndisk usage: {vitals.DiskHolders}" : ""),
+        };
+    }
+
+    private static Condition? OfClocks(MemberFacts[] measured)
+    {
+        if (measured is [{ ClockOffset: { } offset } only] && offset.Duration() > OffsetMax)
+        {
+            return Clocks.Warning(
+                $"the clock of {only.Name} is {Durations.Roughly(offset.Duration())} "
+                    + $"{(offset > TimeSpan.Zero ? "ahead of" : "behind")} this machine's",
+                "synchronize both clocks with chrony or ntpd: timestamps in rows come from the node's clock"
+            );
+        }
+
+        if (measured.Length < 2)
+        {
+            return null;
+        }
+
+        TimeSpan[] offsets = [.. measured.Select(static member => member.ClockOffset.GetValueOrDefault())];
+        TimeSpan apart = offsets.Max() - offsets.Min();
+        string milliseconds = Words.Number((long)Math.Ceiling(apart.TotalMilliseconds));
+        return apart <= OffsetMax
+            ? Clocks.Ok($"clocks agree within {milliseconds} ms")
+            : Clocks.Warning(
+                $"clocks differ by {milliseconds} ms",
+                "synchronize the clocks with chrony or ntpd: timestamps in rows come from the leader's clock"
+            );
+    }
+}

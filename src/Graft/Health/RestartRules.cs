@@ -1,0 +1,93 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>Decides whether writes continue while a member restarts, and whether the member will start again.</summary>
+internal static class RestartRules
+{
+    internal static readonly ConditionKind Spare = new(
+        "restart",
+        HealthQuestion.Restart,
+        "Some group can't write without the node, or the node has the only copy of the latest writes. Only "
+            + "`--can-restart` reports this.",
+        "Wait until the other voters are up and have caught up. With fewer than three voters, plan for downtime."
+    );
+
+    internal static readonly ConditionKind[] Kinds = [Spare];
+
+    /// <param name="facts">The cluster.</param>
+    /// <param name="conditions">The cluster's conditions.</param>
+    /// <param name="capacity">The voters on which writes can rely.</param>
+    /// <param name="node">The member, or null for any one member.</param>
+    internal static IEnumerable<Condition> Evaluate(
+        ClusterFacts facts,
+        List<Condition> conditions,
+        WriteCapacity capacity,
+        NodeId? node
+    )
+    {
+        List<Condition> own =
+        [
+            .. from member in facts.Members
+            where facts.Default.View is not null && (node is null || member.Id == node)
+            select Of(facts, capacity, member).On(member),
+        ];
+        if (node is { } id && facts.Find(id) is null)
+        {
+            own.Add(Spare.Unknown($"{id} is not a member of this cluster"));
+        }
+
+        // A rolling restart must not move on before the previous node is back, even if the cluster could spare two.
+        bool showsVoters = node is null || own.Exists(static condition => condition.FailsCheck);
+        return own.Concat(
+            conditions.Where(condition =>
+                condition.Kind.Question == HealthQuestion.Restart
+                    ? condition.State != ConditionState.Ok
+                        && condition.Kind != VersionRules.Upgrade
+                        && (node is null || condition.Node is null || condition.Node == node)
+                    : condition.FailsCheck && (BlocksAll(condition.Kind) || (showsVoters && WeakensVoter(condition)))
+            )
+        );
+    }
+
+    private static Condition Of(ClusterFacts facts, WriteCapacity capacity, MemberFacts member)
+    {
+        List<GroupFacts> needing = facts.Groups.FindAll(group =>
+            group.View?.Find(member.Id) is { Member.IsVoter: true } && !capacity.CanCommit(group, without: member)
+        );
+        if (needing.Count > 0)
+        {
+            string scope = needing.Exists(group => group == facts.Default || group == facts.Pages)
+                ? ""
+                : $" in {MemberText.Groups(needing.ConvertAll(static group => group.Id))}";
+            return Spare.Failing(
+                $"without {member.Name}, writes would stop{scope}",
+                needing.Exists(static group => VoterCount.Of(group.View!).Voters < 3)
+                    ? "a restart without downtime requires three voters"
+                    : ""
+            );
+        }
+
+        return member.Vitals?.IsSingleCopy == true
+                ? Spare.Failing($"{member.Name} has the only copy of the latest writes")
+            : member.Vitals is null
+                ? Spare.Warning($"the cluster can spare {member.Name}, but that node's files can't be checked")
+            : Spare.Ok($"the cluster can spare {member.Name}");
+    }
+
+    private static bool BlocksAll(ConditionKind kind) =>
+        kind == QuorumRules.NoQuorum
+        || kind == QuorumRules.NoLeader
+        || kind == GroupRules.Leaderless
+        || kind == EvidenceRules.Gap
+        || kind == EvidenceRules.GroupsUnknown
+        || kind == ApplicationRules.Application
+        || kind == ApplicationRules.Moving
+        || kind == ApplicationRules.Files;
+
+    private static bool WeakensVoter(Condition condition) =>
+        condition.DisablesMember
+        || condition.Kind == MemberRules.Down
+        || condition.Kind == MemberRules.Behind
+        || condition.Kind == GroupRules.Voters;
+}

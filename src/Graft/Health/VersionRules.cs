@@ -1,0 +1,120 @@
+namespace Graft;
+
+/// <summary>Checks the nodes' releases, and the progress of a rolling upgrade.</summary>
+internal static class VersionRules
+{
+    internal static readonly ConditionKind Versions = new(
+        "versions",
+        HealthQuestion.Write,
+        "The nodes run different releases.",
+        "Finish the [upgrade](upgrade.md)."
+    );
+
+    internal static readonly ConditionKind Library = new(
+        "library",
+        HealthQuestion.Write,
+        "A node has another SQLite version or other SQL rules than the cluster uses.",
+        "Finish the [upgrade](upgrade.md)."
+    );
+
+    internal static readonly ConditionKind OlderRelease = new(
+        "older-release",
+        HealthQuestion.Restart,
+        "A node's release predates 0.4.0, and can't report all facts.",
+        "[Upgrade](upgrade.md) the node."
+    );
+
+    internal static readonly ConditionKind Upgrade = new(
+        "upgrade",
+        HealthQuestion.Restart,
+        "The command is newer than the nodes, and the cluster isn't ready for a rolling upgrade.",
+        "Resolve the other conditions first."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Versions, Library, OlderRelease, Upgrade]);
+
+    private const string Help = "graft help upgrade";
+
+    /// <summary>Says whether the cluster can be upgraded, and for how long a rollback remains possible.</summary>
+    /// <param name="facts">The cluster.</param>
+    /// <param name="isSound">Whether no condition fails the check, and the cluster tolerates a failure.</param>
+    internal static IEnumerable<Condition> EvaluateUpgrade(ClusterFacts facts, bool isSound)
+    {
+        string offered = facts.OfferedVersion;
+        List<ClusterFacts.Report> older = FindOlder(facts, offered);
+        if (older.Count == 0)
+        {
+            yield break;
+        }
+
+        int done = facts.Reports.Count - older.Count;
+        yield return isSound && facts.Default.View is { IsChanging: false }
+            ? Upgrade.Ok(
+                done == 0
+                    ? $"the cluster is ready for a rolling upgrade to graft {offered}, one node at a time"
+                    : $"the upgrade to graft {offered} can continue: {done} of {facts.Reports.Count} nodes upgraded",
+                $"until the last node is upgraded, you can roll back by reinstalling graft {older[0].Vitals.Version}. "
+                    + "After that, the only way to roll back is to restore a backup, so make one now",
+                Help
+            )
+            : Upgrade.Warning(
+                $"don't upgrade any node to graft {offered} yet",
+                "while one node restarts, the others must be healthy and form a quorum. "
+                    + "Resolve the findings above first",
+                Help
+            );
+    }
+
+    private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
+    {
+        // Older embedded nodes don't report their version.
+        List<ClusterFacts.Report> known = facts.Reports.FindAll(static each => each.Vitals.Version.Length > 0);
+        if (known.Exists(each => each.Vitals.Version != known[0].Vitals.Version))
+        {
+            yield return Versions.Warning(
+                "nodes run different versions: "
+                    + string.Join(", ", known.Select(static each => $"{each.Member.Name} {each.Vitals.Version}")),
+                "this is expected during a rolling upgrade; upgrade the remaining nodes"
+            );
+        }
+        else if (known.Count > 0)
+        {
+            yield return Versions.Ok($"all nodes run graft {known[0].Vitals.Version}");
+        }
+
+        if (FindOlder(facts, "0.4.0") is { Count: > 0 } older)
+        {
+            yield return OlderRelease.Warning(
+                $"the files and credentials of {MemberText.Names(older)} can't be checked",
+                "releases before 0.4.0 don't report them. This doesn't prevent an upgrade"
+            );
+        }
+
+        foreach (
+            IGrouping<string, ClusterFacts.Report> same in facts
+                .Reports.Where(static each => each.Vitals.Library.Length > 0)
+                .GroupBy(static each => each.Vitals.Library, StringComparer.Ordinal)
+        )
+        {
+            string reason = $"{MemberText.Names(same)}: {same.Key}";
+            (MemberFacts first, Network.NodeVitals vitals) = same.First();
+            yield return vitals.ExecutorProblem.Length > 0
+                ? Library.Warning(reason).On(first)
+                : Library
+                    .Warning(
+                        reason,
+                        "this is expected during a rolling upgrade; the cluster still accepts writes",
+                        Help
+                    )
+                    .Announced($"{first.Name} is waiting for other nodes to run the same SQLite version and SQL rules")
+                    .On(first);
+        }
+    }
+
+    private static List<ClusterFacts.Report> FindOlder(ClusterFacts facts, string release) =>
+        facts.Reports.FindAll(each =>
+            Version.TryParse(each.Vitals.Version, out Version? runs)
+            && Version.TryParse(release, out Version? other)
+            && runs < other
+        );
+}
