@@ -105,11 +105,14 @@ public sealed class HealthEvidenceTests
         MemberHealth complete = Application(isUp: true) with { Pages = View(9, 9) };
 
         Assert.Matches("^OK ", Check(complete));
-        Assert.Matches("^WARNING .*has not caught up", Check(complete with { Lagging = [view.Members[1]] }));
+        Assert.Matches(
+            "^WARNING .*has not caught up",
+            Check(complete with { Lagging = SampleHealth.Lagging(view, 2) })
+        );
         Assert.Matches("^WARNING .*lag is unknown", Check(complete with { IsLagUnknown = true }));
         Assert.Matches("^WARNING .*no health report", Check(complete with { Unreported = [view.Members[2]] }));
 
-        string Check(MemberHealth vitals) => StatusCheck.Of(view, vitals).Summary;
+        string Check(MemberHealth vitals) => StatusCheck.Of(ClusterHealth.Of(view, vitals)).Summary;
     }
 
     [Fact]
@@ -118,12 +121,14 @@ public sealed class HealthEvidenceTests
         MembersView view = View(7, 7) with { Leader = Third };
         MemberHealth vitals = Application(isUp: true) with { Pages = View(9, 9) };
 
-        JsonNode json = JsonNode.Parse(StatusText.Json(default, view, vitals, StatusCheck.Of(view, vitals)))!;
+        JsonNode json = JsonNode.Parse(
+            StatusText.Json(default, view, vitals, StatusCheck.Of(ClusterHealth.Of(view, vitals)))
+        )!;
 
         Assert.False((bool?)json["check"]!["passed"]);
         Assert.Matches("^WARNING application-moving", (string?)json["check"]!["summary"]);
         Assert.Equal((false, true), ((bool)json["application"]!["healthy"]!, (bool)json["application"]!["moving"]!));
-        Assert.Matches("about to move", ProgramText.Lines(view, vitals));
+        Assert.Matches("about to move", ProgramText.Lines(ClusterHealth.Of(view, vitals)));
         Assert.Matches(" moving=true", StatusText.Line(default, view, vitals));
     }
 
@@ -137,7 +142,10 @@ public sealed class HealthEvidenceTests
 
         Assert.Equal(("unknown", 0), ((string?)json["health"], (int)json["canLose"]!));
         Assert.Equal("unknown", (string?)json["application"]!["state"]);
-        Assert.Matches("may be running on a node that sent no report", ProgramText.Lines(view, vitals));
+        Assert.Matches(
+            "may be running on a node that sent no report",
+            ProgramText.Lines(ClusterHealth.Of(view, vitals))
+        );
     }
 
     [Fact]
@@ -155,19 +163,10 @@ public sealed class HealthEvidenceTests
             Membership = Membership.Of([.. view.Membership.Members, lost.Member]),
         };
 
-        var health = ClusterHealth.Of(
-            view,
-            MemberHealth.None with
-            {
-                SpareVoters = ReplicationProgress.CountSpareVoters(pages, view, []),
-            }
-        );
+        HealthReport health = ClusterHealth.Of(view, MemberHealth.None with { Pages = pages });
 
         Assert.Equal(("DEGRADED", 0), (health.Word, health.CanLose));
-        Assert.Matches(
-            "was removed or demoted, but still votes",
-            StatusCheck.Of(view, MemberHealth.None with { Pages = pages }).Summary
-        );
+        Assert.Matches("was removed or demoted, but still votes", StatusCheck.Of(health).Summary);
     }
 
     private static MemberHealth Application(bool isUp) =>

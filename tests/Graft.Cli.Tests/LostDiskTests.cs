@@ -49,7 +49,7 @@ public sealed class LostDiskTests
     {
         MembersView view = View with { Members = View.Members.SetItem(2, View.Members[2] with { Name = "" }) };
 
-        string advice = StatusText.Advice(view);
+        string advice = SampleHealth.Advice(view);
 
         Assert.EndsWith("remove the old member: graft member remove n3\n", advice, StringComparison.Ordinal);
     }
@@ -57,13 +57,12 @@ public sealed class LostDiskTests
     [Fact]
     public void The_advice_is_to_take_out_the_one_that_is_gone()
     {
-        var checks = new Checks();
-        ClusterChecks.AddMembers(checks, View);
+        Checks checks = SampleHealth.Doctor(View);
 
         Assert.Contains("graft member remove n3", checks.ToString(), StringComparison.Ordinal);
         Assert.Contains(
             "as a new node; remove the old member: graft member remove n3\n",
-            StatusText.Advice(View),
+            SampleHealth.Advice(View),
             StringComparison.Ordinal
         );
     }
@@ -77,10 +76,9 @@ public sealed class LostDiskTests
     {
         const string Advice = "restart c. If its machine is permanently lost, replace the member";
         MembersView lost = View with { Members = View.Members.RemoveAt(3) };
-        var checks = new Checks();
-        ClusterChecks.AddMembers(checks, lost);
+        Checks checks = SampleHealth.Doctor(lost);
 
-        Assert.Equal($"next: {Advice}: graft help replace-a-machine\n", StatusText.Advice(lost));
+        Assert.Equal($"next: {Advice}: graft help replace-a-machine\n", SampleHealth.Advice(lost));
         string[] words = checks.ToString().Split(default(char[]), StringSplitOptions.RemoveEmptyEntries);
         Assert.Contains(Advice, string.Join(' ', words), StringComparison.Ordinal);
     }
@@ -94,7 +92,7 @@ public sealed class LostDiskTests
 
         Assert.EndsWith(
             "rejoined as a new node; once the new node is a voter, remove the old member: graft member remove n3\n",
-            StatusText.Advice(view),
+            SampleHealth.Advice(view),
             StringComparison.Ordinal
         );
     }
@@ -112,15 +110,14 @@ public sealed class LostDiskTests
         };
         MembersView view = View with { Members = View.Members.SetItem(2, old).SetItem(3, joining) };
 
-        Assert.Equal("next: c has not responded yet. Check again: graft status\n", StatusText.Advice(view));
+        Assert.Equal("next: c has not responded yet. Check again: graft status\n", SampleHealth.Advice(view));
     }
 
     [Fact]
     public void Suggested_commands_target_the_same_cluster()
     {
         SeedList seeds = SeedList.Choose(["10.0.0.1:8080", "10.0.0.2:8080"], new TestTerminal().Terminal);
-        var checks = new Checks();
-        ClusterChecks.AddMembers(checks, View, seeds.CommandSuffix);
+        Checks checks = SampleHealth.Doctor(View, seeds.CommandSuffix);
 
         Assert.Contains(
             "run: graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n",
@@ -129,7 +126,7 @@ public sealed class LostDiskTests
         );
         Assert.EndsWith(
             "graft member remove n3 -c 10.0.0.1:8080,10.0.0.2:8080\n",
-            StatusText.Advice(View, seeds.CommandSuffix),
+            SampleHealth.Advice(View, seeds.CommandSuffix),
             StringComparison.Ordinal
         );
         Assert.Empty(SeedList.Choose([], new TestTerminal().Terminal).CommandSuffix);

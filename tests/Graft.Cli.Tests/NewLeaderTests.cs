@@ -22,7 +22,7 @@ public sealed class NewLeaderTests
 
         MembersView view = await WaitAsync(views.Dequeue, "20m");
 
-        Assert.Equal(expected, ClusterHealth.Of(view).Word);
+        Assert.Equal(expected, ClusterHealth.Of(view, MemberHealth.None).Word);
         Assert.Empty(views);
     }
 
@@ -33,9 +33,7 @@ public sealed class NewLeaderTests
     [Fact]
     public void Doctor_does_not_imply_that_the_former_leader_was_never_in_contact()
     {
-        var checks = new Checks();
-
-        ClusterChecks.AddMembers(checks, View(CatchUpPhase.CaughtUp, isReachable: true), "");
+        Checks checks = SampleHealth.Doctor(View(CatchUpPhase.CaughtUp, isReachable: true), "");
 
         Assert.Contains(
             "n3 is not responding; last contact: none since the last election",

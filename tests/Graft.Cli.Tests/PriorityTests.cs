@@ -8,16 +8,10 @@ public sealed class PriorityTests
     [Fact]
     public void The_doctor_lists_priorities_and_warns_about_a_preferred_node_that_does_not_lead()
     {
-        var checks = new Checks();
         var unfit = new NodeVitals { LeaderPriority = 9, LeaderPriorityObstacle = "it is low on disk space" };
 
-        PriorityChecks.Add(
-            checks,
-            [
-                Report("ann", new NodeVitals { LeaderPriority = 1 }),
-                Report("bob", unfit),
-                Report("eve", new NodeVitals()),
-            ]
+        Checks checks = SampleHealth.Doctor(
+            SampleHealth.Facts("ann bob eve", new NodeVitals { LeaderPriority = 1 }, unfit, new NodeVitals())
         );
 
         Assert.Contains("leader priorities: bob 9, ann 1\n", checks.ToString(), StringComparison.Ordinal);
@@ -28,7 +22,4 @@ public sealed class PriorityTests
         );
         Assert.DoesNotContain("ann is preferred", checks.ToString(), StringComparison.Ordinal);
     }
-
-    private static (string, NodeReport) Report(string name, NodeVitals vitals) =>
-        (name, new NodeReport(NodeVitals.TryRead(vitals.Encode())!, TimeSpan.Zero, TimeSpan.Zero));
 }

@@ -5,43 +5,40 @@ namespace Graft.Cli.Tests;
 /// <summary>Tests how <c>graft status --check</c> and <c>graft doctor</c> report the application's health.</summary>
 public sealed class ProgramStatusTests
 {
-    private const string Healthy = "OK 3/3 voters up";
+    private const string Healthy = "OK 3/3 voters up, tolerates 1 failure";
+    private const string Details = "3/3 voters up, tolerates 1 failure (run graft doctor for details)";
 
     private static readonly NodeVitals Standby = new() { Program = "site", ProgramState = ProgramState.Standby };
 
     [Theory]
     [InlineData("Up", Healthy)]
-    [InlineData("Starting", "WARNING application-starting: 3/3 voters up (run graft doctor for details)")]
-    [InlineData("Failing", "CRITICAL application-failing: 3/3 voters up (run graft doctor for details)")]
-    [InlineData("Standby", "CRITICAL application-down: 3/3 voters up (run graft doctor for details)")]
+    [InlineData("Starting", "WARNING application-starting: " + Details)]
+    [InlineData("Failing", "CRITICAL application-failing: " + Details)]
+    [InlineData("Standby", "CRITICAL application-down: " + Details)]
     public void The_check_passes_only_while_the_application_is_up(string state, string expected)
     {
         NodeVitals leader = Standby with { IsProgramUp = true, ProgramState = Enum.Parse<ProgramState>(state) };
 
-        ProgramVerdict verdict = ProgramVerdict.Of([Standby, leader, Standby])!;
+        StatusCheck check = Check(Standby, leader, Standby);
 
-        Assert.Equal((expected, expected == Healthy), (ProgramText.Check(Healthy, verdict), verdict.IsHealthy));
+        Assert.Equal((expected, expected == Healthy), (check.Summary, check.HasPassed));
     }
 
     [Fact]
     public void An_application_on_a_released_node_counts_as_up() =>
-        Assert.True(ProgramVerdict.Of([Standby, new NodeVitals { Program = "site", IsProgramUp = true }])!.IsHealthy);
+        Assert.True(Check(Standby, new NodeVitals { Program = "site", IsProgramUp = true }).HasPassed);
 
     [Fact]
     public void A_file_problem_fails_the_check_but_a_file_that_was_moved_aside_does_not()
     {
         NodeVitals up = Standby with { ProgramState = ProgramState.Up };
 
-        ProgramVerdict failing = ProgramVerdict.Of([up, Standby with { ProgramFileProblem = "The disk is full." }])!;
-        ProgramVerdict aside = ProgramVerdict.Of([up, Standby with { ProgramUnreplicatedFiles = 1 }])!;
+        StatusCheck failing = Check(up, Standby with { ProgramFileProblem = "The disk is full." });
+        StatusCheck aside = Check(up, Standby with { ProgramUnreplicatedFiles = 1 }, Standby);
 
-        Assert.Equal((false, true), (failing.IsHealthy, aside.IsHealthy));
-        Assert.StartsWith(
-            "CRITICAL application-files-failing",
-            ProgramText.Check(Healthy, failing),
-            StringComparison.Ordinal
-        );
-        Assert.Equal($"{Healthy}; 1 file with data that may not be replicated", ProgramText.Check(Healthy, aside));
+        Assert.Equal((false, true), (failing.HasPassed, aside.HasPassed));
+        Assert.StartsWith("CRITICAL application-files-failing", failing.Summary, StringComparison.Ordinal);
+        Assert.Equal($"{Healthy}; bob has 1 file with data that may not be replicated", aside.Summary);
     }
 
     [Fact]
@@ -49,12 +46,8 @@ public sealed class ProgramStatusTests
     {
         NodeVitals ann = Standby with { ProgramFailures = 3, ProgramFailure = "The disk is full." };
         NodeVitals bob = ann with { ProgramState = ProgramState.Failing, ProgramFailure = "The port is taken." };
-        var checks = new Checks();
 
-        ProgramChecks.Add(
-            checks,
-            [("ann", new NodeReport(ann, default, default)), ("bob", new NodeReport(bob, default, default))]
-        );
+        Checks checks = SampleHealth.Doctor(SampleHealth.Facts("ann bob", ann, bob));
 
         Assert.Matches(
             @"FAIL  site is failing on bob[\s\S]*3 times on ann.*\n +The disk is full"
@@ -62,4 +55,7 @@ public sealed class ProgramStatusTests
             checks.ToString()
         );
     }
+
+    private static StatusCheck Check(params NodeVitals[] nodes) =>
+        StatusCheck.Of(HealthReport.Evaluate(SampleHealth.Facts("ann bob eve", nodes)));
 }

@@ -210,11 +210,11 @@ public sealed class RenderingTests
     [InlineData(1, "CRITICAL no-quorum: 1/3 voters up, 2 needed", "NO QUORUM")]
     public void A_check_is_one_line(int up, string expected, string word)
     {
-        ClusterHealth health = ClusterHealth.Of(View(up));
+        HealthReport health = ClusterHealth.Of(View(up), MemberHealth.None);
 
-        Assert.Equal(expected, StatusText.Check(health));
+        Assert.Equal(expected, StatusCheck.Of(health).Summary);
         Assert.Equal(word, health.Word);
-        Assert.Equal(up == 3, health.IsHealthy);
+        Assert.Equal(up == 3, health.Passes);
     }
 
     [Fact]
@@ -222,11 +222,12 @@ public sealed class RenderingTests
     {
         MembersView view = View(3);
 
-        ClusterHealth health = ClusterHealth.Of(
+        HealthReport health = ClusterHealth.Of(
             view with
             {
                 Members = view.Members.SetItem(2, view.Members[2] with { Phase = CatchUpPhase.Unheard }),
-            }
+            },
+            MemberHealth.None
         );
 
         Assert.Equal(("DEGRADED", 2), (health.Word, health.Up));
@@ -336,7 +337,7 @@ public sealed class RenderingTests
             shown,
             StringComparison.Ordinal
         );
-        Assert.Equal("CRITICAL no-quorum: 1/3 voters up, 2 needed", StatusText.Check(ClusterHealth.Of(view)));
+        Assert.Equal("CRITICAL no-quorum: 1/3 voters up, 2 needed", StatusCheck.Of(ClusterHealth.Of(view)).Summary);
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), view));
         Assert.Equal("no-quorum", json.RootElement.GetProperty("health").GetString());
         Assert.Equal(
@@ -367,7 +368,7 @@ public sealed class RenderingTests
             StatusText.ForPeople(new ClusterId(42), view, TableFormat.Plain),
             StringComparison.Ordinal
         );
-        Assert.Equal("CRITICAL no-leader: 3/3 voters up, 2 needed", StatusText.Check(ClusterHealth.Of(view)));
+        Assert.Equal("CRITICAL no-leader: 3/3 voters up, 2 needed", StatusCheck.Of(ClusterHealth.Of(view)).Summary);
     }
 
     [Fact]

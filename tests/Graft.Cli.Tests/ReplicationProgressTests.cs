@@ -98,7 +98,9 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         Assert.Single(changes.Observe(default, view));
         changes.Await("n3");
 
-        Assert.Empty(changes.Observe(default, view, MemberHealth.None with { Lagging = [view.Members[2]] }));
+        Assert.Empty(
+            changes.Observe(default, view, MemberHealth.None with { Lagging = SampleHealth.Lagging(view, 3) })
+        );
         Assert.Empty(changes.Observe(default, view, MemberHealth.None with { IsLagUnknown = true }));
         Assert.Matches("^n3 is back", Assert.Single(changes.Observe(default, view, MemberHealth.None)));
     }
@@ -111,7 +113,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         var views = new Queue<MembersView>([View(7, 7), View(8, 8) with { Term = new Term(nextTerm) }]);
         int queries = 0;
 
-        (_, MembersView? view, _, _) = await StatusVerb.ObserveAsync(
+        (_, MembersView? view, _, _) = await HealthQuery.ObserveAsync(
             () => Task.FromResult<(ClusterId, MembersView?, LeaderlessView?)>((default, views.Dequeue(), null)),
             _ => Task.FromResult(MemberHealth.None with { IsLagUnknown = ++queries == 1 })
         );
@@ -142,14 +144,14 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         };
         MemberHealth vitals = MemberHealth.None with
         {
-            Lagging = [members[lagging - 1]],
-            SpareVoters = ReplicationProgress.CountSpareVoters(pages, view, [members[lagging - 1].Node]),
+            Pages = pages,
+            Lagging = SampleHealth.Lagging(pages, (ulong)lagging, ProgramNode.Pages),
         };
 
-        var health = ClusterHealth.Of(view, vitals);
+        HealthReport health = ClusterHealth.Of(view, vitals);
 
         Assert.Equal(canLose, health.CanLose);
-        Assert.Matches(check, StatusText.Check(health));
+        Assert.Matches(check, StatusCheck.Of(health).Summary);
     }
 
     [Theory]
@@ -159,12 +161,15 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
     public void The_application_is_moving_while_another_machine_leads_the_cluster(uint leader, bool isMoving) =>
         Assert.Equal(
             isMoving,
-            (MemberHealth.None with { Pages = View(9, 9) }).IsProgramMoving(
-                View(7, 7) with
-                {
-                    Leader = new NodeId(leader),
-                }
-            )
+            ClusterHealth
+                .Of(
+                    View(7, 7) with
+                    {
+                        Leader = new NodeId(leader),
+                    },
+                    new([new(new NodeId(1), new() { Program = "site", IsProgramUp = true })]) { Pages = View(9, 9) }
+                )
+                .Fails(ApplicationRules.Moving)
         );
 
     [Fact]
@@ -282,9 +287,12 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         MembersView view = View(7, 7);
         var vitals = new MemberHealth([new(new NodeId(3), new NodeVitals())]);
 
-        vitals = vitals with { Lagging = [view.Members[2]] };
-        Assert.Equal("n3 has not caught up", vitals.DescribeLagging(view).Single());
-        Assert.Matches("start it with graft run", (vitals with { Pages = view }).DescribeLagging(view).Single());
+        vitals = vitals with { Lagging = SampleHealth.Lagging(view, 3) };
+        Assert.Equal("n3 has not caught up\n", ConditionText.Lines(ClusterHealth.Of(view, vitals)));
+        Assert.Matches(
+            "start it with graft run",
+            ConditionText.Lines(ClusterHealth.Of(view, vitals with { Pages = view }))
+        );
     }
 
     // As behind a port forward, no member can be reached at its own address.

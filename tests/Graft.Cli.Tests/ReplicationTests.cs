@@ -198,17 +198,9 @@ public sealed class ReplicationTests : IDisposable
 
     private static Checks Check(params NodeVitals[] nodes)
     {
-        var checks = new Checks();
-        ReplicationChecks.Add(
-            checks,
-            [
-                .. nodes.Select(
-                    static (vitals, i) =>
-                        ($"n{i}", new NodeReport(NodeVitals.TryRead(vitals.Encode())!, default, default))
-                ),
-            ],
-            ""
-        );
+        ClusterFacts facts = SampleHealth.Facts("n0 n1 n2", nodes);
+        Checks checks = SampleHealth.Doctor(facts, StateRules.Rules);
+        SettingNotes.Add(checks, facts);
         return checks;
     }
 

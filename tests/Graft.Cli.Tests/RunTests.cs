@@ -200,11 +200,8 @@ public sealed class RunTests
             Program = "site",
             IsProgramUp = true,
         };
-        var checks = new Checks();
-        (string, NodeReport)[] reports = [("ann", new NodeReport(vitals, TimeSpan.Zero, TimeSpan.Zero))];
 
-        ClusterChecks.AddNodes(checks, reports, TimeSpan.FromDays(1));
-        ArchiveChecks.Add(checks, reports);
+        Checks checks = SampleHealth.Doctor(SampleHealth.Facts("ann", vitals));
 
         Assert.Contains("doesn't contain the application's data", checks.ToString(), StringComparison.Ordinal);
         Assert.Contains("no node has a record of a backup", checks.ToString(), StringComparison.Ordinal);

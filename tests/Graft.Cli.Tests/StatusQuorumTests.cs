@@ -37,9 +37,9 @@ public sealed class StatusQuorumTests : IDisposable
             new TestTerminal().Terminal
         );
 
-        MemberHealth vitals = await StatusVerb.QueryHealthAsync(run, view, isCheck, Cancellation);
+        MemberHealth vitals = await HealthQuery.QueryHealthAsync(run, view, isCheck, Cancellation);
 
         Assert.Same(OtherGroups.None, vitals.Groups);
-        Assert.False(ClusterHealth.Of(view, vitals).IsHealthy);
+        Assert.False(ClusterHealth.Of(view, vitals).Passes);
     }
 }

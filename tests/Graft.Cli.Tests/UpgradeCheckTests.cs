@@ -69,8 +69,12 @@ public sealed class UpgradeCheckTests
                 }),
             ]
         );
+        var vitals = new MemberHealth([
+            .. versions.Select((version, i) => new MemberHealth.Row(new NodeId(ids[i]), new() { Version = version })),
+        ]);
+        var health = HealthReport.Evaluate(ClusterHealth.FactsOf(view, vitals) with { OfferedVersion = Offered });
         var checks = new Checks();
-        UpgradeCheck.Add(checks, view, versions, Offered);
+        checks.Add(health.Conditions.Where(static each => each.Kind == VersionRules.Upgrade));
         return checks.ToString();
     }
 }

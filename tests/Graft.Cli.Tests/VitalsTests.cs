@@ -70,9 +70,8 @@ public sealed class VitalsTests
     {
         const string Trouble = "hook (lagging): delivery is 300 s behind the writes";
         NodeVitals leader = Well with { WebhookTrouble = Trouble };
-        var checks = new Checks();
 
-        ChangeChecks.Add(checks, [("ann", new NodeReport(leader, default, default))], "");
+        Checks checks = SampleHealth.Doctor(SampleHealth.Facts("ann", leader), ConfigurationRules.Rules);
 
         Assert.Equal(
             $"  FAIL  a webhook is stuck\n          {Trouble}\n          run: graft webhook list\n",
@@ -132,7 +131,7 @@ public sealed class VitalsTests
         NodeVitals bob = Well with { CertificateExpires = Noon.AddDays(days) };
         Assert.Equal(bob, NodeVitals.TryRead(bob.Encode()));
 
-        Assert.Equal(advice, HealthFormatter.Advice(View, Vitals(Well, bob)));
+        Assert.Equal(advice, ConditionText.Lines(ClusterHealth.Of(View, Vitals(Well, bob))));
         Assert.Contains(found, Look(null, Well, bob), StringComparison.Ordinal);
     }
 
@@ -194,10 +193,13 @@ public sealed class VitalsTests
     {
         NodeVitals ill = Well with { Trouble = "g1 applies nothing from entry 7 on", IsHalted = isHalted };
 
-        var health = ClusterHealth.Of(View, Vitals(troubled == 2 ? ill : Well, NodeVitals.TryRead(ill.Encode())!));
+        HealthReport health = ClusterHealth.Of(
+            View,
+            Vitals(troubled == 2 ? ill : Well, NodeVitals.TryRead(ill.Encode())!)
+        );
 
-        Assert.Equal(expected, StatusText.Check(health));
-        Assert.False(health.IsHealthy);
+        Assert.Equal(expected, StatusCheck.Of(health).Summary);
+        Assert.False(health.Passes);
         Assert.Contains("FAIL  bob has stopped applying writes", Look(null, Well, ill), StringComparison.Ordinal);
     }
 
@@ -253,7 +255,7 @@ public sealed class VitalsTests
     {
         MemberHealth vitals = Vitals(new NodeVitals());
 
-        Assert.Equal("no backup recorded\n", HealthFormatter.Of(View, vitals));
+        Assert.Equal("no backup recorded\n", HealthFormatter.Of(View, vitals, ClusterHealth.Of(View, vitals)));
         using JsonDocument json = JsonDocument.Parse(StatusText.Json(new ClusterId(42), View, vitals));
         Assert.Equal(JsonValueKind.Null, json.RootElement.GetProperty("backupAgeSeconds").ValueKind);
         Assert.Equal(
@@ -392,15 +394,15 @@ public sealed class VitalsTests
 
     private static string Look(TimeSpan? backupAge, params NodeVitals[] nodes)
     {
+        ClusterFacts facts = SampleHealth.Facts("ann bob", nodes);
+        facts = facts with
+        {
+            Members = [.. facts.Members.Select(static member => member with { ClockOffset = TimeSpan.Zero })],
+            BackupAgeMax = backupAge,
+        };
         var checks = new Checks();
-        ClusterChecks.AddNodes(
-            checks,
-            [
-                .. nodes.Select(
-                    static (node, at) => (at == 0 ? "ann" : "bob", new NodeReport(node, TimeSpan.Zero, TimeSpan.Zero))
-                ),
-            ],
-            backupAge
+        checks.Add(
+            HealthReport.Evaluate(facts).Conditions.Where(static each => !QuorumRules.Kinds.Contains(each.Kind))
         );
         return checks.ToString();
     }

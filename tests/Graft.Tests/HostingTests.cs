@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using HostHealth = Microsoft.Extensions.Diagnostics.HealthChecks.HealthReport;
 
 namespace Graft.Tests;
 
@@ -243,11 +244,11 @@ public sealed class HostingTests
             .Services.BuildServiceProvider();
         HealthCheckService checks = host.GetRequiredService<HealthCheckService>();
 
-        HealthReport live = await checks.CheckHealthAsync(
+        HostHealth live = await checks.CheckHealthAsync(
             static check => check.Tags.Contains("live"),
             TestContext.Current.CancellationToken
         );
-        HealthReport ready = await checks.CheckHealthAsync(
+        HostHealth ready = await checks.CheckHealthAsync(
             static check => check.Tags.Contains("ready"),
             TestContext.Current.CancellationToken
         );

@@ -260,7 +260,7 @@ internal static class FailureMap
             };
         }
 
-        ClusterHealth health = ClusterHealth.Of(seen);
+        HealthReport health = ClusterHealth.Of(seen);
         string[] down = [.. seen.Missing.Select(static row => row.Described)];
         bool isQuorumUp = health.Up >= health.Needed;
         ImmutableArray<string> facts =

@@ -58,15 +58,17 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
             bool hasCaughtUp =
                 member.Lag == 0
                 && vitals is { IsLagUnknown: false } and not { Program: not null, Pages: null }
-                && !vitals.Lagging.Any(each => each.Node == member.Node);
+                && !vitals.IsLagging(member.Node);
             if (!isUp && member.SilentFor > TimeSpan.Zero && _down.Add(member.Node))
             {
-                yield return $"{nameOf(member.Node)} is not responding ({ClusterHealth.Of(view, vitals)})";
+                yield return $"{nameOf(member.Node)} is not responding ({Headline()})";
             }
             else if (isUp && hasCaughtUp && (_down.Remove(member.Node) | _awaited.Remove(member.Node.ToString())))
             {
-                yield return $"{nameOf(member.Node)} is back and has caught up ({ClusterHealth.Of(view, vitals)})";
+                yield return $"{nameOf(member.Node)} is back and has caught up ({Headline()})";
             }
         }
+
+        string Headline() => ClusterHealth.Headline(ClusterHealth.Of(view, vitals));
     }
 }

@@ -1,136 +1,98 @@
+using Graft.Consensus;
 using Graft.Network;
+using Graft.Programs;
 
 namespace Graft.Cli;
 
-/// <summary>A summary of a cluster's health and remaining fault tolerance.</summary>
-/// <param name="Word">
-/// HEALTHY, DEGRADED, NO QUORUM, HALTED (no member applies writes), NO LEADER (enough voters respond, but none is
-/// elected) or UNKNOWN (no problem was found, but the replication lag or a member's health is unknown).
-/// </param>
-/// <param name="Voters">The number of voters.</param>
-/// <param name="Up">The number of voters that respond.</param>
-/// <param name="Needed">The quorum size.</param>
-internal readonly record struct ClusterHealth(string Word, int Voters, int Up, int Needed)
+/// <summary>Passes what this command has collected to <see cref="HealthReport.Evaluate"/>.</summary>
+internal static class ClusterHealth
 {
-    internal bool IsHealthy => Word == "HEALTHY";
+    internal static HealthReport Of(MembersView view, MemberHealth vitals, string commandSuffix = "") =>
+        HealthReport.Evaluate(FactsOf(view, vitals) with { CommandSuffix = commandSuffix });
 
-    /// <summary>The number of additional voters that can fail without stopping writes.</summary>
-    internal int CanLose =>
-        Math.Clamp(Math.Min(Up - Needed, SpareVoters ?? int.MaxValue), 0, GroupsCanLose ?? int.MaxValue);
-
-    /// <inheritdoc cref="MemberHealth.SpareVoters"/>
-    internal int? SpareVoters { get; init; }
-
-    /// <summary>The lowest fault tolerance among the other groups, or null if there are none.</summary>
-    internal int? GroupsCanLose { get; init; }
-
-    /// <summary>The number of other groups that have a problem that the default group doesn't have.</summary>
-    internal int TroubledGroups { get; init; }
-
-    /// <summary>
-    /// The number of members that have stopped applying writes, have diverged, or have a full disk or blocked writes.
-    /// </summary>
-    internal int Troubled { get; init; }
-
-    /// <summary>Returns whether the leader or the members that are up have changed between two views.</summary>
-    internal static bool HasChanged(MembersView before, MembersView? after) =>
-        after is null
-        || after.Term != before.Term
-        || !after
-            .Members.Where(after.IsUp)
-            .Select(static member => member.Node)
-            .SequenceEqual(before.Members.Where(before.IsUp).Select(static member => member.Node));
-
-    /// <summary>Computes the cluster's health, including the state that each member reports.</summary>
-    internal static ClusterHealth Of(MembersView view, MemberHealth vitals)
+    internal static HealthReport Of(LeaderlessView view, string commandSuffix = "")
     {
-        ClusterHealth health = Of(view, vitals.Groups);
-        int troubled = 0;
-        bool isAnyWell = false;
+        MemberFacts[] members =
+        [
+            .. view.Members.Select(static row => new MemberFacts(
+                row.Member,
+                row.DisplayName,
+                row.Answer is not null,
+                null
+            )
+            {
+                Applied = row.Answer?.Applied,
+            }),
+        ];
+        var group = new GroupFacts(GraftNode.DefaultGroup, null);
+        return HealthReport.Evaluate(new(view.Seen.Membership, members, group) { CommandSuffix = commandSuffix });
+    }
+
+    internal static ClusterFacts FactsOf(MembersView view, MemberHealth vitals)
+    {
+        var members = new List<MemberFacts>();
         foreach (MemberView member in view.Members)
         {
             NodeVitals? own = vitals.Find(member.Node);
-            troubled += own is { Trouble.Length: > 0 } or { IsDiskFull: true } or { BlockingWork.Length: > 0 } ? 1 : 0;
-            isAnyWell |= !member.Member.IsWitness && view.IsUp(member) && own is not { IsHalted: true };
+            members.Add(
+                new MemberFacts(member.Member, NodeNames.Name(member), view.IsUp(member), own)
+                {
+                    IsOutOfReach = own is null && !vitals.Unreported.Any(each => each.Node == member.Node),
+                }
+            );
         }
 
-        if (vitals.IsIncomplete)
+        GroupFacts first = Group(GraftNode.DefaultGroup, view) with { IsLagUnknown = vitals.IsLagUnknown };
+        return new ClusterFacts(view.Membership, members, first)
         {
-            health = health with { Word = health.IsHealthy ? "UNKNOWN" : health.Word, GroupsCanLose = 0 };
-        }
+            Pages = vitals.Pages is { } pages ? Group(ProgramNode.Pages, pages) : null,
+            Others = vitals.Groups.Led.Count + vitals.Groups.Leaderless.Count == 0 ? [] : ListOthers(),
+            WhyGroupsUnknown = vitals.WhyGroupsUnknown,
+        };
 
-        return troubled + vitals.Lagging.Count == 0 && vitals.SpareVoters is null
-            ? health
-            : health with
-            {
-                Troubled = troubled,
-                SpareVoters = vitals.SpareVoters,
-                Word =
-                    !health.HasQuorum || health.Word == "NO LEADER" ? health.Word
-                    : isAnyWell ? "DEGRADED"
-                    : "HALTED",
-            };
+        GroupFacts Group(GroupId id, MembersView? seen) =>
+            vitals.Lagging.FirstOrDefault(group => group.Id == id) ?? new GroupFacts(id, seen);
+
+        GroupFacts[] ListOthers() =>
+            [
+                .. vitals.Groups.Leaderless.Select(id => Group(id, null)),
+                .. vitals.Groups.Led.Select(row => Group(row.Id, row.View)),
+            ];
     }
 
-    /// <summary>Computes the health of the weakest group. The voter counts are those of the default group.</summary>
-    internal static ClusterHealth Of(MembersView view, OtherGroups groups) =>
-        groups.Led.Count + groups.Leaderless.Count == 0 ? Of(view) : OfWeakest(view, groups);
+    /// <summary>Formats the verdict and the fault tolerance as a line.</summary>
+    internal static string Headline(HealthReport health) =>
+        $"{health.Word}  {Detail(health, showsTolerance: health.Word is "HEALTHY" or "DEGRADED")}";
 
-    private static ClusterHealth OfWeakest(MembersView view, OtherGroups groups)
+    /// <summary>Counts the voters, and the members and groups that have problems.</summary>
+    internal static string Detail(HealthReport health, bool showsTolerance)
     {
-        ClusterHealth health = Of(view);
-        bool isAnyLeaderless = groups.Leaderless.Count > 0 || groups.Led.Any(static row => !Of(row.View).HasQuorum);
-        int troubled = GroupFinding
-            .Of(view, groups)
-            .Where(static finding => finding.Level == CheckLevel.Fail)
-            .SelectMany(static finding => finding.Groups)
+        string voters =
+            $"{health.Up}/{Words.Count(health.Voters, "voter")} up, "
+            + (showsTolerance ? $"tolerates {Words.Count(health.CanLose, "failure")}" : $"{health.Needed} needed");
+        return health.Passes ? voters : voters + DescribeProblems(health);
+    }
+
+    /// <summary>Returns whether <see cref="Detail"/> counts a condition's member as reporting errors.</summary>
+    internal static bool IsMemberError(Condition condition) =>
+        condition.FailsCheck
+        && (
+            condition.Kind == StateRules.Trouble
+            || condition.Kind == StateRules.Blocked
+            || condition.Kind == MachineRules.Disk
+        );
+
+    private static string DescribeProblems(HealthReport health)
+    {
+        int members = health.Conditions.Where(IsMemberError).DistinctBy(static each => each.Node).Count();
+        int groups = health
+            .Conditions.Where(static each => each.FailsCheck)
+            .SelectMany(static each => each.Groups)
             .Distinct()
             .Count();
-        return health with
-        {
-            GroupsCanLose = isAnyLeaderless ? 0 : groups.Led.Min(static row => Of(row.View).CanLose),
-            TroubledGroups = troubled,
-            Word =
-                !health.HasQuorum || troubled == 0 ? health.Word
-                : isAnyLeaderless ? "NO LEADER"
-                : "DEGRADED",
-        };
+        return (members == 0 ? "" : $", {members} reporting errors")
+            + (health.Fails(QuorumRules.LaggingQuorum) ? ", writes wait for a lagging voter" : "")
+            + (health.Fails(QuorumRules.Unwritable) && health.Word == "DEGRADED" ? ", writes fail" : "")
+            + (groups == 0 ? "" : $", problems in {Words.Count(groups, "group")}");
     }
-
-    /// <summary>Whether a quorum of voters responds.</summary>
-    internal bool HasQuorum => Up >= Needed;
-
-    internal static ClusterHealth Of(MembersView view)
-    {
-        MemberView[] voters = [.. view.Members.Where(member => member.Member.IsVoter)];
-        int up = voters.Count(view.IsUp);
-        int needed = view.Membership.Quorum.Incoming.Size;
-        return new ClusterHealth(
-            up == voters.Length ? "HEALTHY"
-                : up >= needed ? "DEGRADED"
-                : "NO QUORUM",
-            voters.Length,
-            up,
-            needed
-        );
-    }
-
-    internal static ClusterHealth Of(LeaderlessView view)
-    {
-        int voters = view.Members.Count(static row => row.Member.IsVoter);
-        int up = voters - view.Missing.Count();
-        int needed = view.Seen.Membership.Quorum.Incoming.Size;
-        return new ClusterHealth(up < needed ? "NO QUORUM" : "NO LEADER", voters, up, needed);
-    }
-
-    public override string ToString() =>
-        $"{Word}  {Up}/{Words.Count(Voters, "voter")} up, "
-        + (Word is "HEALTHY" or "DEGRADED" ? $"tolerates {Words.Count(CanLose, "failure")}" : $"{Needed} needed")
-        + Trouble;
-
-    /// <summary>A status line suffix that counts the troubled members and groups, or empty if there are none.</summary>
-    internal string Trouble =>
-        (Troubled == 0 ? "" : $", {Troubled} reporting errors")
-        + (SpareVoters < 0 ? ", writes wait for a lagging voter" : "")
-        + (TroubledGroups == 0 ? "" : $", problems in {Words.Count(TroubledGroups, "group")}");
 }

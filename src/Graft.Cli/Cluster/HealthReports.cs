@@ -40,7 +40,7 @@ internal static class HealthReports
         long began = run.Terminal.Time.GetTimestamp();
         var rows = new List<Row>();
         List<MemberView> missing = await CollectAsync(run, up, QueryTimeout, rows, cancellation);
-        return missing.Count == 0
+        return rows.Count == up.Count
             ? new MemberHealth(rows)
             : await RetryAsync(run, view, missing, rows, began, run.TimeoutAtMost(limit), isThorough, cancellation);
     }
@@ -78,6 +78,16 @@ internal static class HealthReports
         );
         missing.RemoveAll(retried.Contains);
         missing.AddRange(await CollectAsync(run, retried, timeout, rows, cancellation));
+        List<MemberView> distant =
+        [
+            .. from member in view.Members
+            where view.IsUp(member) && !rows.Exists(row => row.Node == member.Node)
+            where !missing.Contains(member) || !(silent.Contains(member) || IsAccessible(member))
+            select member,
+        ];
+        List<CallConnection> relays = OtherGroups.FindConnections(run, view);
+        List<MemberView> failed = await RelayedReports.CollectAsync(relays, distant, rows, timeout, cancellation);
+        missing = [.. missing.Union(failed).Where(member => !rows.Exists(row => row.Node == member.Node))];
         var health = new MemberHealth(rows);
         return health with
         {
@@ -85,7 +95,9 @@ internal static class HealthReports
             Unreported =
                 rows.Count == 0 || health.Program is { Active: null }
                     ? missing
-                    : missing.FindAll(member => silent.Contains(member) || IsAccessible(member)),
+                    : missing.FindAll(member =>
+                        silent.Contains(member) || failed.Contains(member) || IsAccessible(member)
+                    ),
         };
 
         bool IsAccessible(MemberView member) =>

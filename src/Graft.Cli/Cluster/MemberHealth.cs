@@ -30,14 +30,8 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>Whether <see cref="Lagging"/> may be incomplete, because a leader didn't respond.</summary>
     internal bool IsLagUnknown { get; init; }
 
-    /// <summary>The voters that are up but haven't caught up in some group.</summary>
-    internal IReadOnlyList<MemberView> Lagging { get; init; } = [];
-
-    /// <summary>
-    /// The lowest number of up-to-date voters beyond a quorum, among the groups with a lagging voter or a voter
-    /// that the default group has removed or demoted. Negative if writes have to wait for such a voter.
-    /// </summary>
-    internal int? SpareVoters { get; init; }
+    /// <summary>The groups in which a voter is up but hasn't caught up.</summary>
+    internal IReadOnlyList<GroupFacts> Lagging { get; init; } = [];
 
     /// <summary>Whether information that could reveal a problem is missing.</summary>
     internal bool IsIncomplete => IsLagUnknown || Unreported.Count > 0;
@@ -54,34 +48,13 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     /// <summary>
     /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
     /// </summary>
-    internal TimeSpan? BackupAge
-    {
-        get
-        {
-            TimeSpan? least = null;
-            foreach (Row row in All)
-            {
-                if (row.Vitals is { BackupAt: { } at, Clock: { } now } && !(now - at >= least))
-                {
-                    least = now - at;
-                }
-            }
-
-            return least;
-        }
-    }
+    internal TimeSpan? BackupAge => BackupRules.FindAge(Nodes);
 
     /// <summary>The state of the archive, according to the members that responded.</summary>
     internal ArchiveVerdict Archive => ArchiveVerdict.Of(Nodes);
 
     /// <summary>The state of the <c>graft run</c> application, or null if there is none.</summary>
     internal ProgramVerdict? Program => ProgramVerdict.Of(Nodes);
-
-    /// <summary>Whether the application can only be running on a member that sent no report.</summary>
-    internal bool IsProgramUnknown => Unreported.Count > 0 && Program is { Active: null };
-
-    /// <summary>The application's state as it appears in JSON, or null if there is no application.</summary>
-    internal string? ProgramKey => IsProgramUnknown ? "unknown" : Program?.Key;
 
     private List<NodeVitals> Nodes
     {
@@ -112,27 +85,10 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
 
     /// <summary>Returns whether a quorum of voters is up, not counting the <see cref="Silent"/> ones.</summary>
     internal bool HasQuorum(MembersView view) =>
-        ClusterHealth.Of(view) is var health
+        VoterCount.Of(view) is var health
         && health.Up - Silent.Count(static member => member.Member.IsVoter) >= health.Needed;
 
-    /// <summary>Returns whether the application is about to follow the default group's new leader.</summary>
-    internal bool IsProgramMoving(MembersView view) => Pages?.IsVotingFollower(view.Leader) == true;
-
-    /// <summary>Describes the <see cref="Lagging"/> voters, and a voter that only the page group has.</summary>
-    internal IEnumerable<string> DescribeLagging(MembersView view)
-    {
-        foreach (MemberView member in Lagging)
-        {
-            yield return Pages is not null && Find(member.Node) is { Program.Length: 0 }
-                ? $"{NodeNames.Name(member)} doesn't replicate the application's data (start it with graft run)"
-                : $"{NodeNames.Name(member)} has not caught up";
-        }
-
-        if (Pages?.DescribeVoterOutside(view.Membership) is { } former)
-        {
-            yield return former;
-        }
-    }
+    internal bool IsLagging(NodeId node) => Lagging.Any(group => group.IsLagging(node));
 
     /// <summary>Gives each member its highest lag in any group.</summary>
     internal MembersView WithHighestLag(MembersView view) =>

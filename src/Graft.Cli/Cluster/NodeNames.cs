@@ -50,7 +50,8 @@ internal static class NodeNames
                     [
                         "specify the member by node ID",
                         .. named.Select(member =>
-                            $"{member.Node} at {member.Address}, last contact: {LastContact(member, view.Leader)}"
+                            $"{member.Node} at {member.Address}, last contact: "
+                            + MemberText.LastContact(member, view.Leader)
                         ),
                     ],
                     Outcome = Outcome.NotApplied,
@@ -59,25 +60,18 @@ internal static class NodeNames
         };
     }
 
-    internal static string Name(MemberView member) =>
-        member.Name.Length > 0 ? member.Name
-        : member.Address.Length > 0 ? member.Address
-        : member.Node.ToString();
-
-    /// <summary>
-    /// Returns an unambiguous name for use in suggested commands. A node that lost its disk leaves behind an old member
-    /// with the same address, and often the same name. A member without a name would be specified by that address.
-    /// </summary>
-    internal static string Unique(MembersView view, MemberView member) =>
-        view.Members.Count(other => Name(other) == Name(member) || other.Address == Name(member)) == 1
-            ? Name(member)
-            : member.Node.ToString();
+    internal static string Name(MemberView member) => MemberText.Name(member);
 
     /// <summary>
     /// Returns the member, with the name replaced by the ID if another member has the same display name.
     /// </summary>
     internal static MemberView Distinct(MembersView view, MemberView member) =>
-        Unique(view, member) is { } called && called != Name(member) ? member with { Name = called } : member;
+        MemberText.Unique(view, member) is { } called && called != Name(member)
+            ? member with
+            {
+                Name = called,
+            }
+            : member;
 
     /// <summary>Sorts members by display name, because ID order is meaningless to users.</summary>
     internal static IEnumerable<MemberView> InOrder(IEnumerable<MemberView> members) =>
@@ -117,10 +111,4 @@ internal static class NodeNames
         member.Node == leader ? "now"
         : member.Phase == CatchUpPhase.Unheard ? "not yet"
         : Durations.Format(member.SilentFor);
-
-    /// <summary>Formats <see cref="Seen"/> for a message instead of a table cell.</summary>
-    internal static string LastContact(MemberView member, NodeId leader) =>
-        member.Node != leader && member.Phase == CatchUpPhase.Unheard
-            ? "none since the last election"
-            : Seen(member, leader);
 }

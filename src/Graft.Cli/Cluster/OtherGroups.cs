@@ -13,8 +13,6 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
     internal const string NotListed = "no node responded with the list of the cluster's Raft groups";
 
-    private const int NamesMax = 5;
-
     internal static readonly OtherGroups None = new([], []);
 
     // A member that is up may be unreachable from this machine, and one member is enough.
@@ -29,9 +27,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     internal bool IsListed { get; init; }
 
     /// <summary>Names the first few groups, and counts the rest.</summary>
-    internal static string Describe(IReadOnlyCollection<GroupId> groups) =>
-        $"{(groups.Count == 1 ? "group" : "groups")} {string.Join(", ", groups.Take(NamesMax))}"
-        + (groups.Count > NamesMax ? $" and {Words.Number(groups.Count - NamesMax)} more" : "");
+    internal static string Describe(IReadOnlyCollection<GroupId> groups) => MemberText.Groups(groups);
 
     /// <summary>Adds the nodes that belong only to other groups to the default group's members.</summary>
     internal MembersView WithAllMembers(MembersView view) =>

@@ -13,7 +13,7 @@ internal static class PendingQuorum
 
     /// <summary>Whether the quorum depends on voters whose first response isn't overdue yet.</summary>
     internal static bool IsPending(MembersView view) =>
-        ClusterHealth.Of(view) is { HasQuorum: false } health
+        VoterCount.Of(view) is { HasQuorum: false } health
         && view.Members.Count(member => member.Member.IsVoter && (member.IsReachable || member.Node == view.Leader))
             >= health.Needed;
 

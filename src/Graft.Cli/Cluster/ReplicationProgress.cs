@@ -27,7 +27,8 @@ internal static class ReplicationProgress
         }
 
         // Unless the application is up, the group may have no leader, or may not exist yet.
-        bool expectsLeader = vitals.Program.IsHealthy || vitals.IsProgramUnknown;
+        bool expectsLeader =
+            vitals is { Program.State: ProgramState.Up } or { Program.Active: null, Unreported.Count: > 0 };
         TimeSpan timeout = expectsLeader ? run.TimeoutAtMost(limit) : BriefTimeout;
         MembersView? pages = await TryListAsync(run, view, ProgramNode.Pages, timeout, cancellation);
         return vitals with { Pages = pages, IsLagUnknown = pages is null && expectsLeader };
@@ -69,10 +70,11 @@ internal static class ReplicationProgress
         {
             Lagging =
             [
-                .. view.Members.Where(member => Array.Exists(found, nodes => nodes?.Contains(member.Node) == true)),
+                .. groups
+                    .Select((group, i) => new GroupFacts(group.Id, group.First) { Lagging = found[i] ?? [] })
+                    .Where(static group => group.Lagging.Count > 0),
             ],
             IsLagUnknown = vitals.IsLagUnknown || Array.Exists(found, static nodes => nodes is null),
-            SpareVoters = groups.Select((group, i) => CountSpareVoters(group.First, group.Voters, found[i])).Min(),
         };
 
         async Task<MembersView?> RefreshAsync(GroupId group)
@@ -140,14 +142,6 @@ internal static class ReplicationProgress
 
         return lagging;
     }
-
-    /// <summary>Returns a group's <see cref="MemberHealth.SpareVoters"/>, or null if no voter is missing.</summary>
-    internal static int? CountSpareVoters(MembersView group, MembersView voters, List<NodeId>? lagging) =>
-        lagging is null || (lagging.Count == 0 && !group.HasVoterOutside(voters.Membership))
-            ? null
-            : group.CountSpareVoters(node =>
-                voters.Find(node) is { } member && voters.IsUp(member) && !lagging.Contains(node)
-            );
 
     /// <summary>Queries a group's leader over the open connections. Returns null if none responds.</summary>
     /// <remarks>A node forwards the call to the group's leader, but only if the node belongs to the group.</remarks>

@@ -8,6 +8,7 @@ internal sealed class Checks
 {
     private const int Width = 78;
     private readonly List<Check> _all = [];
+    private readonly List<Condition> _conditions = [];
 
     /// <summary>The text of each warning and failure.</summary>
     internal IEnumerable<string> Problems =>
@@ -17,6 +18,20 @@ internal sealed class Checks
 
     internal void Add(CheckLevel level, string text, string advice = "", string run = "") =>
         _all.Add(new Check(level, text.TrimEnd('.'), advice, run));
+
+    /// <summary>Adds health conditions. An unknown condition counts as a failure.</summary>
+    internal void Add(IEnumerable<Condition> conditions)
+    {
+        foreach (Condition condition in conditions)
+        {
+            CheckLevel level =
+                condition.FailsCheck ? CheckLevel.Fail
+                : condition.State == ConditionState.Warning ? CheckLevel.Warn
+                : CheckLevel.Ok;
+            Add(level, condition.Reason, condition.Remedy, condition.Command);
+            _conditions.Add(condition);
+        }
+    }
 
     internal void WriteJson(Utf8JsonWriter json)
     {
@@ -40,6 +55,10 @@ internal sealed class Checks
         }
 
         json.WriteEndArray();
+        if (_conditions.Count > 0)
+        {
+            ConditionText.WriteJson(json, _conditions);
+        }
     }
 
     public override string ToString()

@@ -31,20 +31,6 @@ internal static class ActivityText
             + (activity.Gap.Length > 0 ? $"the list of running work is incomplete: {activity.Gap}\n" : "");
     }
 
-    internal static string Advice(MemberHealth vitals, string commandSuffix)
-    {
-        foreach (MemberHealth.Row row in vitals.All)
-        {
-            if (vitals.Find(row.Node)?.BlockingWork is { Length: > 0 } id)
-            {
-                return "next: a slow request keeps other writes waiting; to stop it: "
-                    + $"graft cancel {id}{commandSuffix}\n";
-            }
-        }
-
-        return "";
-    }
-
     internal static void WriteJson(Utf8JsonWriter json, ClusterActivity? activity)
     {
         if (activity is null)

@@ -18,11 +18,6 @@ internal static class ArchiveText
             _ => "archive not verified yet\n",
         };
 
-    internal static string Range(ArchiveVerdict archive) =>
-        archive is { Since: { } since, Until: { } until }
-            ? $"restorable from {Time(since)} to {Time(until)}"
-            : $"restorable up to entry {Words.Number(archive.Entry ?? 0)}";
-
     internal static void WriteJson(Utf8JsonWriter json, ArchiveVerdict archive)
     {
         if (archive.State == ArchiveState.Off)
@@ -55,6 +50,5 @@ internal static class ArchiveText
 
     private static string Lag(ArchiveVerdict archive) => archive.Lag is { } lag ? Durations.Format(lag) : "unknown";
 
-    private static string Time(DateTimeOffset time) =>
-        time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static string Range(ArchiveVerdict archive) => ArchiveRules.DescribeRange(archive);
 }

@@ -10,9 +10,9 @@ internal static class HealthFormatter
 {
     /// <summary>
     /// Formats write statistics and data sizes as two lines, followed by any lines about the application, transactions
-    /// and missing copies. Empty if the leader sent no health report.
+    /// and priorities. Empty if the leader sent no health report.
     /// </summary>
-    internal static string Of(MembersView view, MemberHealth vitals)
+    internal static string Of(MembersView view, MemberHealth vitals, HealthReport health)
     {
         if (vitals.Find(view.Leader) is not { } leader)
         {
@@ -51,12 +51,11 @@ internal static class HealthFormatter
         return (leader.Commits is null ? "" : $"{string.Join("   ", writes)}\n")
             + $"{string.Join("   ", data)}\n"
             + ArchiveText.Line(vitals.Archive)
-            + ProgramText.Lines(view, vitals)
-            + OfProgramFiles(view, vitals)
+            + ProgramText.Lines(health)
+            + ConditionText.Reasons(health, ApplicationRules.Aside, $"; {Condition.SeeDoctor}")
             + OfTransactions(view, vitals)
             + OfChanges(leader)
-            + PriorityText.Lines(view, vitals)
-            + OfCopies(leader);
+            + ConditionText.Reasons(health, ConfigurationRules.Priority);
     }
 
     // Sums the transaction conflicts per table. Each node reports conflicts in the form "todo 3, person 1".
@@ -116,106 +115,10 @@ internal static class HealthFormatter
                 + (leader.Webhooks is > 0 and { } count ? $"   {Words.Count(count, "webhook")}\n" : "\n")
             : "";
 
-    private static string OfProgramFiles(MembersView view, MemberHealth vitals) =>
-        string.Concat(
-            from member in view.Members
-            let count = vitals.Find(member.Node)?.ProgramUnreplicatedFiles ?? 0
-            where count > 0
-            select $"{NodeNames.Name(member)} has {Words.Count(count, "file")} with data that may not be "
-                + "replicated; run graft doctor for details\n"
-        );
-
-    // Witnesses store no data, so they don't count as copies.
-    private static string OfCopies(NodeVitals leader) =>
-        leader.MissingCopies is null or 0 ? ""
-        : leader.IsSingleCopy == true
-            ? "single copy: only the leader has a full copy of the latest writes; run graft doctor for details\n"
-        : string.Create(
-            CultureInfo.InvariantCulture,
-            $"too few copies: only {leader.FullCopies} nodes have a full copy of the latest writes; "
-                + $"run graft doctor for details\n"
-        );
-
-    /// <summary>Returns advice on urgent problems that shouldn't wait for <c>graft doctor</c>.</summary>
-    internal static string Advice(MembersView view, MemberHealth vitals)
-    {
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Trouble.Length > 0) is { } troubled)
-        {
-            return $"next: {NodeNames.Name(troubled)} has stopped applying writes, or has diverged from the other "
-                + "nodes; run graft doctor for details\n";
-        }
-
-        if (view.Members.Any(member => vitals.Find(member.Node)?.Damage.Length > 0))
-        {
-            return "next: the database is damaged on all nodes; run graft doctor for details\n";
-        }
-
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.ExecutorProblem.Length > 0) is { } failing)
-        {
-            return $"next: {NodeNames.Name(failing)} can't execute writes; run graft doctor for details\n";
-        }
-
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.RefusedCommand.Length > 0) is { } refusing)
-        {
-            return $"next: a write has repeatedly crashed {NodeNames.Name(refusing)}; run graft doctor for details\n";
-        }
-
-        if (vitals.Archive.State == ArchiveState.Failing)
-        {
-            return "next: the archive is failing; run graft doctor for details\n";
-        }
-
-        if (vitals.Find(view.Leader)?.WebhookTrouble.Length > 0)
-        {
-            return "next: a webhook is stuck; run graft webhook list for details\n";
-        }
-
-        if (view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Library.Length > 0) is { } waiting)
-        {
-            return $"next: {NodeNames.Name(waiting)} is waiting for other nodes to run the same SQLite version and "
-                + "SQL rules; run graft doctor for details\n";
-        }
-
-        if (view.Members.FirstOrDefault(member => CertificateExpiry.IsShort(vitals.Find(member.Node))) is { } expiring)
-        {
-            return $"next: renew the certificate of {NodeNames.Name(expiring)}, which "
-                + $"{CertificateExpiry.Describe(vitals.Find(expiring.Node)!)}\n";
-        }
-
-        MemberView? full = view.Members.FirstOrDefault(member =>
-            vitals.Find(member.Node) is { } own && DiskVerdict.IsFull(own)
-        );
-        if (full is not null)
-        {
-            return $"next: free up disk space on {NodeNames.Name(full)}; a node rejects writes when its disk is full\n"
-                + (vitals.Find(full.Node)!.DiskHolders is [_, ..] holders ? $"      disk usage: {holders}\n" : "");
-        }
-
-        return view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.Repair.Length > 0) is { } repaired
-            ? $"next: {NodeNames.Name(repaired)} has repaired damaged data; run graft doctor for details\n"
-            : "";
-    }
-
-    /// <summary>
-    /// Returns advice if another cluster uses a member's address. Takes precedence over the advice to restart that
-    /// member.
-    /// </summary>
-    internal static string AddressConflict(MembersView view, MemberHealth vitals) =>
-        view.Members.Any(member => vitals.Find(member.Node)?.AddressConflict.Length > 0)
-            ? "next: another cluster is using one of this cluster's addresses; run graft doctor for details\n"
-            : "";
-
-    /// <summary>Returns advice if a member was configured to join nodes of another cluster.</summary>
-    internal static string OtherCluster(MembersView view, MemberHealth vitals) =>
-        view.Members.FirstOrDefault(member => vitals.Find(member.Node)?.OtherCluster.Length > 0) is { } misconfigured
-            ? $"next: {NodeNames.Name(misconfigured)} is configured to join another cluster, but its data "
-                + "belongs to this cluster; run graft doctor for details\n"
-            : "";
-
-    internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals)
+    internal static void WriteJson(Utf8JsonWriter json, MembersView view, MemberHealth vitals, HealthReport health)
     {
         ArchiveText.WriteJson(json, vitals.Archive);
-        ProgramText.WriteJson(json, view, vitals);
+        ProgramText.WriteJson(json, health);
         if (vitals.Find(view.Leader) is { } leader)
         {
             Write(json, "commitsPerSecond", leader.Commits is null ? null : PerSecond(leader));
@@ -340,7 +243,7 @@ internal static class HealthFormatter
             json.WriteString("otherCluster", own.OtherCluster);
         }
 
-        if (CertificateExpiry.Left(own) is { } left)
+        if (own.CertificateExpires - own.Clock is { } left)
         {
             Write(json, "certificateDays", left.TotalDays);
         }

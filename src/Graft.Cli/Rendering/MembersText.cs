@@ -101,7 +101,7 @@ internal static class MembersText
                 json.WriteNumber("applicationIndex", replica.Match.Value);
             }
 
-            if (vitals?.Lagging.Contains(member) == true)
+            if (vitals?.IsLagging(member.Node) == true)
             {
                 json.WriteBoolean("lagging", true);
             }

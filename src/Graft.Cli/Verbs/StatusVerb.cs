@@ -10,9 +10,6 @@ internal static class StatusVerb
     // Moves the cursor to the top left and clears the screen.
     private const string Redraw = "\e[H\e[J";
 
-    // How long to wait for the leader's view before also querying the members. A healthy cluster responds much sooner.
-    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromMilliseconds(150);
-
     // How long a refresh of --watch waits for voters to catch up.
     private static readonly TimeSpan WatchLagTimeout = TimeSpan.FromSeconds(1);
 
@@ -21,10 +18,21 @@ internal static class StatusVerb
         var check = new Option<bool>("--check")
         {
             Description =
-                "Print a one-line summary, and exit with code 8 if there is a problem. The problems are: a voter is "
-                + "down or hasn't caught up, a member isn't applying writes, a slow request blocks writes, "
-                + "the archive is failing or not yet "
-                + "verified, or the application under graft run is unhealthy",
+                "Print a one-line summary, and exit with code 8 if a health condition is failing or unknown. "
+                + "graft help health lists the conditions",
+        };
+        var restart = new Option<string?>("--can-restart")
+        {
+            Description =
+                "Exit with code 8 unless the cluster can spare this node, and the node would start again. Without a "
+                + "node, check this for every node",
+            HelpName = "node",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var wait = new Option<string?>("--wait")
+        {
+            Description = "Repeat --check or --can-restart until it passes, for at most this long",
+            HelpName = "time",
         };
         var watch = new Option<bool>("--watch", "-w")
         {
@@ -37,11 +45,29 @@ internal static class StatusVerb
         };
         var verb = new GraftVerb("status", "Show cluster health", VerbGroup.Administration)
         {
-            Options = { check, watch, interval },
-            Examples = ["graft status", "graft status --watch", "graft status --check && echo fine"],
+            Options = { check, restart, wait, watch, interval },
+            Examples =
+            [
+                "graft status",
+                "graft status --watch",
+                "graft status --check && echo fine",
+                "graft status --can-restart ann --wait 10m",
+            ],
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
+            (bool isCheck, bool isRestart) = (run.Typed.GetValue(check), run.Typed.GetResult(restart) is not null);
+            string? limit = run.Typed.GetValue(wait);
+            if (isRestart && (isCheck || run.Typed.GetValue(watch)))
+            {
+                throw Failure.Usage("--can-restart can't be combined with --check or --watch");
+            }
+
+            if (limit is not null && (!(isCheck || isRestart) || run.Typed.GetValue(watch)))
+            {
+                throw Failure.Usage("--wait requires --check or --can-restart, without --watch");
+            }
+
             if (run.Typed.GetValue(watch))
             {
                 TimeSpan pause = run.Typed.GetValue(interval) is { } typed
@@ -50,117 +76,51 @@ internal static class StatusVerb
                 return await WatchAsync(run, new Connection(run), pause, cancellation);
             }
 
-            bool isCheck = run.Typed.GetValue(check);
             var connection = new Connection(run);
-            (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) = await ObserveAsync(
-                () => PollAsync(run, connection, cancellation),
-                found => QueryHealthAsync(run, found, isCheck, cancellation)
+            if (!isCheck && !isRestart)
+            {
+                return await ShowAsync(run, connection, cancellation);
+            }
+
+            return await StatusGate.RunAsync(
+                run,
+                limit is null ? TimeSpan.Zero : Invocation.ReadDuration(limit, "--wait"),
+                () =>
+                    isCheck
+                        ? CheckAsync(run, connection, cancellation)
+                        : StatusGate.CheckRestartAsync(run, connection, run.Typed.GetValue(restart), cancellation),
+                cancellation
             );
-            StatusCheck? result =
-                !isCheck ? null
-                : view is null ? StatusCheck.Of(seen!)
-                : StatusCheck.Of(view, vitals);
-            await run.Terminal.ShowAsync(
-                result is null || run.IsJson ? Render(run, cluster, view, vitals, seen, result) : $"{result.Summary}\n"
-            );
-            return result is { HasPassed: false } ? (int)FailureCode.Findings
-                : view is null || !vitals.HasQuorum(view) ? (int)FailureCode.NoQuorum
-                : 0;
         });
     }
 
-    /// <summary>Polls the cluster and queries its health. Starts over once if the cluster changes meanwhile.</summary>
-    internal static async Task<(ClusterId, MembersView?, LeaderlessView?, MemberHealth)> ObserveAsync(
-        Func<Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)>> poll,
-        Func<MembersView, Task<MemberHealth>> queryHealth
-    )
+    private static async Task<int> ShowAsync(Invocation run, Connection connection, CancellationToken cancellation)
     {
-        (ClusterId cluster, MembersView? view, LeaderlessView? seen) = await poll();
-        MemberHealth vitals = view is null ? MemberHealth.None : await queryHealth(view);
-        if (
-            view is not null
-            && vitals.MayBeOutdated
-            && await poll() is var next
-            && ClusterHealth.HasChanged(view, next.View)
-        )
-        {
-            (cluster, view, seen) = next;
-            vitals = view is null ? MemberHealth.None : await queryHealth(view);
-        }
-
-        return (cluster, view, seen, vitals);
+        (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) =
+            await HealthQuery.ObserveAsync(
+                () => HealthQuery.PollAsync(run, connection, cancellation),
+                found => HealthQuery.QueryHealthAsync(run, found, isCheck: false, cancellation)
+            );
+        await run.Terminal.ShowAsync(Render(run, cluster, view, vitals, seen));
+        return view is null || !vitals.HasQuorum(view) ? (int)FailureCode.NoQuorum : 0;
     }
 
-    internal static async Task<MemberHealth> QueryHealthAsync(
+    private static async Task<StatusGate.Result> CheckAsync(
         Invocation run,
-        MembersView view,
-        bool isCheck,
-        CancellationToken cancellation,
-        TimeSpan? lagTimeout = null
-    )
-    {
-        MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck, lagTimeout);
-
-        // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
-        // With a silent member, the view is outdated, and the caller starts over.
-        if (!vitals.HasQuorum(view) || vitals.Silent.Count > 0)
-        {
-            return vitals;
-        }
-
-        if (!isCheck && vitals.All.Any(row => vitals.Find(row.Node)!.HasActivity))
-        {
-            vitals = vitals with { Activity = await ActivityCalls.ListAsync(run, cancellation) };
-        }
-
-        vitals = await AddGroupsAsync(run, view, vitals, isCheck, cancellation);
-        TimeSpan? limit = isCheck ? null : lagTimeout ?? MembersView.CatchUpTimeout;
-        vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation, limit);
-
-        // A check reports this as an application that is down.
-        if (!isCheck && vitals is { Program.Active: null, Pages: null })
-        {
-            vitals = vitals with { IsLagUnknown = true };
-        }
-
-        return await ReplicationProgress.AddLaggingAsync(run, view, vitals, cancellation, limit);
-    }
-
-    private static async Task<MemberHealth> AddGroupsAsync(
-        Invocation run,
-        MembersView view,
-        MemberHealth vitals,
-        bool isCheck,
+        Connection connection,
         CancellationToken cancellation
     )
     {
-        try
-        {
-            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation, isLastAttempt: !isCheck);
-
-            // A check must not pass without the list of groups. With a missing report, it fails anyway.
-            if (groups is null && isCheck && vitals.Unreported.Count == 0)
-            {
-                groups = await OtherGroups.QueryAsync(run, view, cancellation);
-            }
-
-            return groups is null
-                ? vitals with
-                {
-                    WhyGroupsUnknown = OtherGroups.NotListed,
-                }
-                : vitals with
-                {
-                    Groups = groups,
-                };
-        }
-        catch (FailureException refused) when (!isCheck && refused.Failure.Code != FailureCode.Interrupted)
-        {
-            return vitals with
-            {
-                WhyGroupsUnknown = string.Join(": ", refused.Failure.Facts.Prepend(refused.Failure.Message)),
-            };
-        }
+        (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) =
+            await HealthQuery.ObserveAsync(
+                () => HealthQuery.PollAsync(run, connection, cancellation),
+                found => HealthQuery.QueryHealthAsync(run, found, isCheck: true, cancellation, requiresGroups: true)
+            );
+        var result = StatusCheck.Of(view is null ? ClusterHealth.Of(seen!) : ClusterHealth.Of(view, vitals));
+        return new StatusGate.Result(
+            run.IsJson ? Render(run, cluster, view, vitals, seen, result) : $"{result.Summary}\n",
+            result.HasPassed ? null : result.Summary
+        );
     }
 
     private static string Render(
@@ -175,61 +135,13 @@ internal static class StatusVerb
         if (view is null)
         {
             return run.IsJson
-                ? StatusText.Json(cluster, seen!, check)
+                ? StatusText.Json(cluster, seen!, check, run.Seeds.CommandSuffix)
                 : StatusText.ForPeople(cluster, seen!, run.Shape, run.Seeds.CommandSuffix);
         }
 
-        return run.IsJson ? StatusText.Json(cluster, view, vitals, check)
+        return run.IsJson ? StatusText.Json(cluster, view, vitals, check, run.Seeds.CommandSuffix)
             : run.Shape.IsCsv ? MembersText.Table(view, vitals, run.Shape)
             : StatusText.ForPeople(cluster, view, vitals, run.Shape, run.Seeds.CommandSuffix);
-    }
-
-    private static Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollAsync(
-        Invocation run,
-        Connection connection,
-        CancellationToken cancellation
-    ) =>
-        PendingQuorum.WaitAsync(
-            run,
-            () => PollOnceAsync(run, connection, cancellation),
-            static found => found.View is { } view && PendingQuorum.IsPending(view),
-            cancellation
-        );
-
-    // Prefers the leader's view. Without a quorum, no leader can be elected, so the members' own views must be shown
-    // within a second. With an explicit timeout, waits for a leader instead.
-    private static async Task<(ClusterId Cluster, MembersView? View, LeaderlessView? Seen)> PollOnceAsync(
-        Invocation run,
-        Connection connection,
-        CancellationToken cancellation
-    )
-    {
-        Task<MembersQuery?> leaderQuery = MembersQuery.QueryAsync(run, cancellation);
-        bool isSlow =
-            await Task.WhenAny(leaderQuery, Task.Delay(LeaderTimeout, run.Terminal.Time, cancellation)) != leaderQuery;
-        LeaderlessQuery? localViews =
-            (isSlow || await leaderQuery is null) && run.OutageTimeout < run.Timeout
-                ? await LeaderlessQuery.QueryAsync(run, cancellation)
-                : null;
-        if (await leaderQuery is { } found)
-        {
-            return (found.Cluster, found.View, null);
-        }
-
-        if (localViews is { View.HearsLeader: false } && ClusterHealth.Of(localViews.View) is { HasQuorum: false })
-        {
-            return (localViews.Cluster, null, localViews.View);
-        }
-
-        try
-        {
-            MembersView view = await connection.ListMembersAsync(cancellation);
-            return (connection.Client.Cluster, view, null);
-        }
-        catch (FailureException leaderless) when (leaderless is { Failure.Code: FailureCode.NoQuorum, Seen: not null })
-        {
-            return (connection.Client.Cluster, null, leaderless.Seen);
-        }
     }
 
     private static async Task<int> WatchAsync(
@@ -247,14 +159,21 @@ internal static class StatusVerb
             try
             {
                 DateTimeOffset polledAt = run.Terminal.Time.GetUtcNow();
-                (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) = await ObserveAsync(
-                    () => PollAsync(run, connection, cancellation),
-                    found =>
-                    {
-                        polledAt = run.Terminal.Time.GetUtcNow();
-                        return QueryHealthAsync(run, found, isCheck: false, cancellation, WatchLagTimeout);
-                    }
-                );
+                (ClusterId cluster, MembersView? view, LeaderlessView? seen, MemberHealth vitals) =
+                    await HealthQuery.ObserveAsync(
+                        () => HealthQuery.PollAsync(run, connection, cancellation),
+                        found =>
+                        {
+                            polledAt = run.Terminal.Time.GetUtcNow();
+                            return HealthQuery.QueryHealthAsync(
+                                run,
+                                found,
+                                isCheck: false,
+                                cancellation,
+                                WatchLagTimeout
+                            );
+                        }
+                    );
                 trail.Record(polledAt, view is null ? null : vitals.WithHighestLag(view), vitals);
                 shown =
                     isScreen || run.IsJson ? $"{Render(run, cluster, view, vitals, seen)}{(isScreen ? trail : "")}"

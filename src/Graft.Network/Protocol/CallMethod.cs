@@ -154,4 +154,9 @@ public static class CallMethod
     /// JSON. Any other body is the ID to cancel, and the response is <c>true</c> or <c>false</c>.
     /// </summary>
     internal const ushort Activity = 40;
+
+    /// <summary>
+    /// Returns another member's <see cref="Vitals"/> to a client that can't reach it. The body is the node ID (u64).
+    /// </summary>
+    internal const ushort MemberVitals = 45;
 }

@@ -11,16 +11,8 @@ internal sealed record ProgramVerdict(string Name, NodeVitals? Active)
     /// <summary>The active machine's state, or <see cref="ProgramState.Standby"/> if there is none.</summary>
     internal ProgramState State => Active is null ? ProgramState.Standby : StateOf(Active);
 
-    /// <summary>Whether a machine can't replicate the application's files.</summary>
-    internal bool HasFileProblem { get; init; }
-
-    /// <summary>The number of files, on all machines, with data that the cluster may lack.</summary>
-    internal long UnreplicatedFiles { get; init; }
-
     /// <summary>The number of failures on all machines since their nodes started.</summary>
     internal long Restarts { get; init; }
-
-    internal bool IsHealthy => State == ProgramState.Up && !HasFileProblem;
 
     /// <summary>The cluster's state as it appears in JSON.</summary>
     internal string Key => Active is null ? "down" : KeyOf(State);
@@ -44,8 +36,6 @@ internal sealed record ProgramVerdict(string Name, NodeVitals? Active)
             {
                 Name = isActive ? node.Program : verdict.Name,
                 Active = isActive ? node : verdict.Active,
-                HasFileProblem = verdict.HasFileProblem || node.ProgramFileProblem.Length > 0,
-                UnreplicatedFiles = verdict.UnreplicatedFiles + (node.ProgramUnreplicatedFiles ?? 0),
                 Restarts = verdict.Restarts + (node.ProgramRestarts ?? 0),
             };
         }

@@ -9,6 +9,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
+    /// <inheritdoc cref="PublishedView.ApplyDelay"/>
+    internal TimeSpan ApplyDelay => IsStopped ? TimeSpan.Zero : _view.ApplyDelay(_services.Clock.Now);
+
     /// <inheritdoc cref="DamageRepair.Count"/>
     internal long Repairs => _repair.Damage.Count;
 

@@ -352,7 +352,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _quiescence.FollowCore(now);
         _leadership.Consider(now);
         _log.Trim();
-        Publish();
+        Publish(now);
     }
 
     // Drains the core's output until none is left.
@@ -486,13 +486,14 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
     }
 
-    private void Publish()
+    private void Publish(Instant now)
     {
         _members.FollowCore();
         _settings.Successors?.Update(Id, _core);
         bool isRestoring = _apply.IsRestoring || _core.IsReceivingSnapshot;
         if (_view.Update(_core, _apply.Applied, _members.RemovedAt, isRestoring) is { } before)
         {
+            _view.FollowBacklog(now);
             _leadership.Follow(before, _view.Now);
             if (_view.HasEpochRisen())
             {

@@ -11,6 +11,10 @@ internal sealed class PublishedView(GroupView first)
     private ulong _applied = first.Applied.Value;
     private int _version;
 
+    // A commit index that isn't applied yet, and the time at which this node learned of it.
+    private LogIndex _awaited;
+    private long _awaitedSince = long.MaxValue;
+
     /// <summary>The group's state as of the last turn.</summary>
     internal GroupView Now => Volatile.Read(ref _view);
 
@@ -94,6 +98,24 @@ internal sealed class PublishedView(GroupView first)
         );
         return before;
     }
+
+    /// <summary>Tracks how long committed entries wait to be applied. Called at the end of a turn.</summary>
+    internal void FollowBacklog(Instant now)
+    {
+        if (_view.Applied >= _view.Commit || _view.IsWitness)
+        {
+            _awaited = default;
+            Volatile.Write(ref _awaitedSince, long.MaxValue);
+        }
+        else if (_view.Applied >= _awaited)
+        {
+            _awaited = _view.Commit;
+            Volatile.Write(ref _awaitedSince, now.Ticks);
+        }
+    }
+
+    /// <summary>Returns a lower bound of the time for which a committed entry has waited to be applied.</summary>
+    internal TimeSpan ApplyDelay(Instant now) => new(now.Ticks - Math.Min(now.Ticks, Volatile.Read(ref _awaitedSince)));
 
     /// <summary>Records the epoch of the published view.</summary>
     /// <returns>Whether the epoch is later than every previous epoch.</returns>

@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft;
 
 /// <summary>Reports the facts that couldn't be collected, so that their absence doesn't pass for health.</summary>
@@ -67,10 +69,16 @@ internal static class EvidenceRules
             member is { IsUp: true, Member.IsVoter: true }
             && unverified.Exists(group => group.Unverified.Contains(member.Id))
         );
+
+        // Until a server is up, its report has only the library's facts.
+        ClusterFacts.Report? starting = facts.Reports.Find(static each =>
+            each is { Member.Member.IsVoter: true, Vitals.Version: "" } && each.Vitals.Facts != FactSet.Empty
+        );
         return facts.Default.View is null ? "the leader didn't report the members' progress"
             : unreported.Count > 0 ? $"no health report from {MemberText.Names(unreported)}"
             : facts.Pages is { View: null } || facts.Groups.Exists(static group => group.IsLagUnknown)
                 ? "the replication lag is unknown"
+            : starting is not null ? $"{starting.Member.Name} is still starting"
             : slow is not null ? $"{slow.Name} hasn't acknowledged the latest entries yet"
             : null;
     }

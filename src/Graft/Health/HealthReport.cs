@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>
 /// A cluster's health. <see cref="Evaluate"/> is the only code that judges health; commands, the console, the log and
-/// metrics display its result (docs/internals/health.md).
+/// metrics display its result (docs/internals/health-evaluation.md).
 /// </summary>
 internal sealed class HealthReport
 {

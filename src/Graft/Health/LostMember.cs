@@ -13,7 +13,7 @@ internal static class LostMember
     /// <summary>Returns advice and a suggested command.</summary>
     /// <param name="view">The members.</param>
     /// <param name="member">The unresponsive member.</param>
-    /// <param name="commandSuffix">The suffix for suggested commands (<see cref="ClusterFacts.CommandSuffix"/>).</param>
+    /// <param name="commandSuffix">The suffix for suggested commands.</param>
     internal static (string Text, string Command) Advice(MembersView view, MemberView member, string commandSuffix)
     {
         string name = MemberText.Name(member);

@@ -41,7 +41,7 @@ internal static class RestartRules
         bool showsVoters = node is null || own.Exists(static condition => condition.FailsCheck);
         return own.Concat(
             conditions.Where(condition =>
-                condition.Kind.Question == HealthQuestion.Restart
+                condition.Kind.Question == HealthQuestion.Restart || condition.Kind == ApplicationRules.Files
                     ? condition.State != ConditionState.Ok
                         && condition.Kind != VersionRules.Upgrade
                         && (node is null || condition.Node is null || condition.Node == node)
@@ -82,8 +82,7 @@ internal static class RestartRules
         || kind == EvidenceRules.Gap
         || kind == EvidenceRules.GroupsUnknown
         || kind == ApplicationRules.Application
-        || kind == ApplicationRules.Moving
-        || kind == ApplicationRules.Files;
+        || kind == ApplicationRules.Moving;
 
     private static bool WeakensVoter(Condition condition) =>
         condition.DisablesMember

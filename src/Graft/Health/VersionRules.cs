@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft;
 
 /// <summary>Checks the nodes' releases, and the progress of a rolling upgrade.</summary>
@@ -97,7 +99,7 @@ internal static class VersionRules
         )
         {
             string reason = $"{MemberText.Names(same)}: {same.Key}";
-            (MemberFacts first, Network.NodeVitals vitals) = same.First();
+            (MemberFacts first, NodeVitals vitals) = same.First();
             yield return vitals.ExecutorProblem.Length > 0
                 ? Library.Warning(reason).On(first)
                 : Library

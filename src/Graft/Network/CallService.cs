@@ -31,6 +31,9 @@ internal sealed class CallService(
     /// <summary>Null if the node is backed up in another way.</summary>
     internal BackupService? Backups { private get; init; }
 
+    /// <summary>Serves <see cref="CallMethod.MemberVitals"/>.</summary>
+    internal required Func<GroupActor, CallRequest, CancellationToken, Task<byte[]>> RelayVitals { private get; init; }
+
     /// <summary>Serves <see cref="CallMethod.Profile"/>.</summary>
     internal required Func<GroupActor, MemberProfile> Profile { private get; init; }
 
@@ -81,7 +84,12 @@ internal sealed class CallService(
                 // An application's guard can't name the internal method, and would permit it only to administrators.
                 activeGuard.Admit(
                     request.Caller,
-                    request.Method == CallMethod.ListKnownGroups ? CallMethod.ListMembers : request.Method
+                    request.Method switch
+                    {
+                        CallMethod.ListKnownGroups => CallMethod.ListMembers,
+                        CallMethod.MemberVitals => CallMethod.Vitals,
+                        _ => request.Method,
+                    }
                 );
             }
 
@@ -111,6 +119,10 @@ internal sealed class CallService(
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.ListKnownGroups => await ListKnownGroupsAsync(group, request, cancellation),
                 CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
+                CallMethod.MemberVitals => Done(await RelayVitals(group, request, cancellation)) with
+                {
+                    ChangedNothing = true,
+                },
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Space => await ReportSpaceAsync(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),

@@ -484,6 +484,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             {
                 Profile = _priorities.ProfileOf,
                 YieldLeadership = _priorities.YieldAsync,
+                RelayVitals = _reports.RelayAsync,
                 Router = _router,
                 ManagesGroups = _managesGroups,
                 Backups = _options.HasDatabaseBackup ? null : new BackupService(_runtime, _stopping.Token),

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -27,7 +28,7 @@ internal sealed class MemberReports
     )
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
-        Vitals = async () => Supplement!(WithDisk(await (vitals ?? DescribeSelfAsync)()));
+        Vitals = async () => Supplement!(WithDisk(WithGroups(vitals is null ? DescribeSelf() : await vitals())));
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
@@ -108,29 +109,31 @@ internal sealed class MemberReports
         return ContextTasks.WhenAllAsync(queries);
     }
 
+    /// <summary>Serves <see cref="CallMethod.MemberVitals"/>.</summary>
+    internal async Task<byte[]> RelayAsync(GroupActor group, CallRequest request, CancellationToken cancellation)
+    {
+        if (
+            !BinaryPrimitives.TryReadUInt64LittleEndian(request.Body.Span, out ulong node)
+            || group.View.Membership.Find(new NodeId(node)) is not { } member
+        )
+        {
+            throw new RejectedException(RejectReason.Malformed, "The request doesn't name a member of the group.");
+        }
+
+        MemberReport[] reports = await QueryAsync(group.Id, [member], WaitTime.Clamp(request.Remaining), cancellation);
+        return reports[0].Vitals?.Encode()
+            ?? throw new RejectedException(RejectReason.Overloaded, $"{member.Id} sent no health report in time.");
+    }
+
     /// <summary>Returns this node's name, or null if the node has none.</summary>
     internal required Func<string?> OwnName { get; init; }
 
-    // The default health report, which shows the cluster's operators whether this node's state machines have halted or
-    // diverged.
-    private async ValueTask<NodeVitals> DescribeSelfAsync()
-    {
-        string trouble = "";
-        bool isHalted = false;
-        foreach (GroupActor group in _runtime.AllGroups())
-        {
-            GroupStatus status = await group.GetGroupStatusAsync();
-            trouble = trouble.Length > 0 ? trouble : status.Halted?.Message ?? status.Divergence ?? "";
-            isHalted |= status.Halted is not null;
-        }
-
-        return new NodeVitals
+    private NodeVitals DescribeSelf() =>
+        new()
         {
             Name = OwnName() ?? Self.ToString(),
             Version = typeof(GraftNode).Assembly.GetName().Version?.ToString(3) ?? "",
-            Trouble = _runtime.Names.In(trouble),
             Repair = _runtime.DescribeRepairs(),
-            IsHalted = isHalted,
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
             BackupAt = Volatile.Read(ref _backupTicks) is > 0 and long ticks
                 ? DateTimeOffset.UnixEpoch.AddTicks(ticks)
@@ -138,6 +141,28 @@ internal sealed class MemberReports
             CertificateExpires = _transport.CertificateExpires,
             AddressConflict = _network.AddressConflict,
         };
+
+    // The application's report may cover only the default group.
+    private NodeVitals WithGroups(NodeVitals vitals)
+    {
+        long delay = 0;
+        foreach (GroupActor group in _runtime.AllGroups())
+        {
+            GroupView view = group.View;
+            delay = Math.Max(delay, group.ApplyDelay.Ticks);
+            bool isWorse = view.Halted is null ? vitals.Trouble.Length == 0 : !vitals.IsHalted;
+            if (isWorse && (view.Halted?.Message ?? view.Divergence) is { } trouble)
+            {
+                vitals = vitals with { Trouble = _runtime.Names.In(trouble), IsHalted = view.Halted is not null };
+            }
+
+            if (vitals.ExecutorProblem.Length == 0 && group.Execution?.Problem is { } problem)
+            {
+                vitals = vitals with { ExecutorProblem = problem };
+            }
+        }
+
+        return StateRules.ApplyDelayTicks.Set(vitals, delay);
     }
 
     private NodeVitals WithDisk(NodeVitals vitals)

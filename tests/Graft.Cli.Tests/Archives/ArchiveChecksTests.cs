@@ -11,10 +11,10 @@ public sealed class ArchiveChecksTests
     [InlineData("mixed mixed witness", "ok    all writes are archived in /backups", "OK")]
     [InlineData("own lagging", "ok    writes are archived in /backups, with a lag of 53 s", "OK")]
     [InlineData("released sufficient", "ok    writes are archived in /backups up to entry 7", "OK")]
-    [InlineData("none", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
-    [InlineData("own none none", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
-    [InlineData("own own own", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
-    [InlineData("mixed witness", "warn  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("none", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("own none none", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("own own own", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
+    [InlineData("mixed witness", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
     [InlineData("own released", "warn  the archive in /backups is not verified yet", "OK")]
     [InlineData(
         "own sufficient failing",
@@ -29,13 +29,10 @@ public sealed class ArchiveChecksTests
     )
     {
         NodeVitals[] vitals = [.. nodes.Split(' ').Select(VitalsOf)];
-        var checks = new Checks();
+        ClusterFacts facts = SampleHealth.Facts("n0 n1 n2", vitals);
 
-        ArchiveChecks.Add(
-            checks,
-            [.. vitals.Select(static (each, i) => ($"n{i}", new NodeReport(each, default, default)))]
-        );
-        string line = StatusText.Check(new ClusterHealth("HEALTHY", 3, 3, 2), ArchiveVerdict.Of(vitals));
+        Checks checks = SampleHealth.Doctor(facts, ArchiveRules.Rules);
+        string line = SampleHealth.Check(facts);
 
         Assert.StartsWith($"  {doctor}", checks.ToString(), StringComparison.Ordinal);
         Assert.Equal(doctor.StartsWith("ok", StringComparison.Ordinal) ? 1 : 0, checks.Count(CheckLevel.Ok));
@@ -44,7 +41,7 @@ public sealed class ArchiveChecksTests
         // An unknown replication lag doesn't hide a problem with the archive.
         Assert.StartsWith(
             status.StartsWith("OK", StringComparison.Ordinal) ? "WARNING unknown" : status,
-            StatusText.Check(new ClusterHealth("UNKNOWN", 3, 3, 2), ArchiveVerdict.Of(vitals)),
+            SampleHealth.Check(facts with { Default = facts.Default with { IsLagUnknown = true } }),
             StringComparison.Ordinal
         );
     }

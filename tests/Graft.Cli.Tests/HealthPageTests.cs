@@ -1,0 +1,30 @@
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Checks that the manual's table of health conditions matches the catalog.</summary>
+/// <remarks>Regenerate the table with <c>GRAFT_REWRITE=1 ./test --filter-class '*HealthPageTests'</c>.</remarks>
+public sealed class HealthPageTests
+{
+    private const string Header = "| ID | Question | Problem | Remedy |\n|---|---|---|---|\n";
+
+    [Fact]
+    public void The_table_of_conditions_is_up_to_date()
+    {
+        string path = Path.Combine(SourceTree.Root, "docs", "operations", "health.md");
+        string page = File.ReadAllText(path).ReplaceLineEndings("\n");
+        IEnumerable<string> rows =
+            from kind in HealthReport.Catalog
+            orderby kind.Question
+            select $"| `{kind.Id}` | {Condition.KeyOf(kind.Question)} | {kind.Meaning} | {kind.Remedy} |\n";
+        string expected = page[..page.IndexOf(Header, StringComparison.Ordinal)] + Header + string.Concat(rows);
+        if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1" && page != expected)
+        {
+            File.WriteAllText(path, expected);
+            Assert.Fail("The page was rewritten.");
+        }
+
+        Assert.Equal(expected, page);
+        Assert.Distinct(HealthReport.Catalog.Select(static kind => kind.Id));
+    }
+}
