@@ -204,6 +204,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             return verdict;
         }
 
+        bool createsTrigger = action is AuthorizerAction.CreateTempTrigger or AuthorizerAction.CreateTrigger;
+        Temporary.RecordAction(createsTrigger, first, within);
         string? refusal = CheckSchemaOf(action, first, second, database)
             ?? Rights?.Authorize(action, first, second, within, _isRunning);
         if (refusal is not null)

@@ -14,6 +14,7 @@ internal sealed partial class EntryExecutor
     internal string? WhyNotDiscardTemporary =>
         !_client.MayLoseTemporary ? null
         : session.Temporary.UnusedCopy is { } table ? SqlErrors.UnusedTemporaryCopy(table)
+        : HasConnection && session.Temporary.UnusedTrigger is { } trigger ? ConnectionErrors.UnusedTrigger(trigger)
         : FindHiddenRelation() is { } name ? SqlErrors.TemporaryHidesStored(name)
         : null;
 

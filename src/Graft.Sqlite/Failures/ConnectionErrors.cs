@@ -25,6 +25,11 @@ internal static class ConnectionErrors
         $"stored rows can't be deleted or overwritten, since the temporary table {table} may have been their copy. "
         + $"Its rows were discarded, because {Limit}; drop the table first";
 
+    internal static string UnusedTrigger(string trigger) =>
+        $"the temporary trigger {trigger} would be lost unused, because a libSQL client may open a new stream for its "
+        + "next call; create the trigger in the same batch or transaction as the statements that fire it. If the "
+        + "stream stays open, run another statement on it first, such as SELECT 1";
+
     internal static string NotRestored(string error) =>
         $"the connection's temporary objects can't be recreated ({error}); open a new connection";
 }

@@ -19,6 +19,9 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     // The tables that a statement has used. Rows that are added to them later don't count as an unused copy.
     private readonly HashSet<string> _read = new(StringComparer.Ordinal);
 
+    // The triggers that were created since SQLite last compiled a temporary trigger into a statement.
+    private readonly HashSet<string> _newTriggers = new(StringComparer.Ordinal);
+
     /// <summary>Whether clients may create temporary objects.</summary>
     internal bool IsAllowed { get; } = isAllowed;
 
@@ -49,6 +52,17 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     /// <summary>A table that received a copy of stored rows, and that no statement has used; null if none.</summary>
     internal string? UnusedCopy => _unusedCopies.Min;
 
+    /// <summary>A new trigger on a stored table or view that no statement could have fired; null if none.</summary>
+    internal string? UnusedTrigger =>
+        _newTriggers.Count == 0
+            ? null
+            : Objects
+                .Where(each =>
+                    each.Type.AsSpan().SequenceEqual("trigger"u8) && !Has(NameText.Fold(NameText.Of(each.Table)))
+                )
+                .Select(static each => each.FoldedName)
+                .FirstOrDefault(_newTriggers.Contains);
+
     /// <summary>Whether a temporary object of this name would hide one that Graft's own SQL uses.</summary>
     internal static bool IsReserved(ReadOnlySpan<byte> name) =>
         OwnNames.IsOurs(name) || OwnNames.BeginsWith(name, "pragma_"u8);
@@ -63,10 +77,30 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     internal void Begin()
     {
         Failure = null;
+        _newTriggers.Clear();
         if (IsUsed)
         {
             _unusedCopies.Clear();
             _read.Clear();
+        }
+    }
+
+    /// <summary>Tracks the creation and use of triggers, given the arguments of an authorizer callback.</summary>
+    /// <remarks>SQLite names the trigger in each callback for its body (codeRowTrigger in trigger.c).</remarks>
+    internal void RecordAction(bool createsTrigger, ReadOnlySpan<byte> first, ReadOnlySpan<byte> within)
+    {
+        if (IsAllowed && createsTrigger)
+        {
+            _newTriggers.Add(NameText.Fold(NameText.Of(first)));
+        }
+        else if (_newTriggers.Count > 0 && !within.IsEmpty)
+        {
+            // A request may create a trigger for each kind of change, and then make only one kind.
+            string name = NameText.Fold(NameText.Of(within));
+            if (Objects.Any(each => !each.IsRelation && each.FoldedName == name))
+            {
+                _newTriggers.Clear();
+            }
         }
     }
 

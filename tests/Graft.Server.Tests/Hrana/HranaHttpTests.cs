@@ -332,7 +332,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stream_that_closes_cannot_leave_an_unused_copy()
+    public async Task A_stream_that_closes_cannot_leave_an_unused_copy_or_trigger()
     {
         Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "Needs temporary tables.");
         const string Copy = "CREATE TEMP TABLE parked AS SELECT a FROM t";
@@ -341,6 +341,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         object[] responses =
         [
+            await AskAsync("""{"type":"sequence","sql":"CREATE TEMP TRIGGER g DELETE ON t BEGIN SELECT 1; END"}"""),
             await Client.PostAsync("/v1/execute", $$$"""{"stmt":{"sql":"{{{Copy}}}"}}"""),
             await Client.PostAsync("/", $$"""{"statements":["{{Copy}}","PRAGMA foreign_keys=on"]}"""),
             await AskAsync($$"""{"type":"sequence","sql":"BEGIN; {{Copy}}; COMMIT; PRAGMA foreign_keys=on"}"""),

@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
 
@@ -7,12 +8,14 @@ public sealed class SocketStreamsTests
 {
     private const string Copy = "CREATE TEMP TABLE parked AS SELECT * FROM t";
     private const string Use = "SELECT * FROM parked";
+    private const string Trigger = "CREATE TEMP TRIGGER g UPDATE ON t BEGIN SELECT 1; END";
+    private const string Fire = "UPDATE t SET a = 1";
 
     [Theory]
     [InlineData(nameof(HranaKind.Sequence))]
     [InlineData(nameof(HranaKind.Batch))]
     [InlineData(nameof(HranaKind.OpenCursor))]
-    public async Task Only_the_first_use_of_a_stream_cannot_leave_an_unused_copy(string form)
+    public async Task Only_the_first_use_of_a_stream_cannot_leave_an_unused_copy_or_trigger(string form)
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
         Assert.SkipUnless(server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
@@ -25,10 +28,19 @@ public sealed class SocketStreamsTests
             [$"PRAGMA foreign_keys=off;BEGIN;{Copy};COMMIT;PRAGMA foreign_keys=on"],
             [$"{Copy};BEGIN;DELETE FROM t;COMMIT"],
             [$"BEGIN;{Copy}", "COMMIT"],
+            [Trigger],
+            ["CREATE TRIGGER temp.g UPDATE ON t BEGIN SELECT 1; END"],
+            [$"BEGIN;{Fire};{Trigger};INSERT INTO t VALUES (1);COMMIT"],
+            [$"BEGIN;{Trigger}", "COMMIT"],
         ];
         string[][] accepted =
         [
             ["SELECT 1", Copy, Use],
+            ["SELECT 1", Trigger, Fire],
+            [$"BEGIN;{Fire};{Trigger};{Fire};COMMIT"],
+            [$"BEGIN;{Fire};{Trigger}", Fire, "COMMIT"],
+            [$"BEGIN;{Trigger};DROP TRIGGER g;COMMIT"],
+            [$"{Trigger};PRAGMA foreign_keys=on;{Fire}"],
             ["CREATE TEMP TABLE parked(a)", "INSERT INTO parked SELECT a FROM t", Use],
             [$"BEGIN;{Copy};{Use};COMMIT", Use],
             [$"{Copy};PRAGMA foreign_keys=on;{Use}", Use],
@@ -49,7 +61,8 @@ public sealed class SocketStreamsTests
     private static List<HranaStep> StepsOf(string script)
     {
         List<HranaStep> steps = [];
-        foreach (string sql in script.Replace("COMMIT", "COMMIT;ROLLBACK", StringComparison.Ordinal).Split(';'))
+        var text = new SqlStatement(script.Replace("COMMIT", "COMMIT;ROLLBACK", StringComparison.Ordinal));
+        foreach (string sql in text.Split().Select(static each => each.Sql.Trim(';')))
         {
             var previous = new HranaCondition.Ok(steps.Count - 1);
             HranaCondition? condition =
