@@ -60,8 +60,8 @@ public sealed record SqlTransactionOptions
     /// SQLite. Other writes then wait for the transaction, so that its commit has no conflict.
     /// </summary>
     /// <remarks>
-    /// If the wait times out, the transaction fails to begin with <c>SQLITE_BUSY</c>. A transaction that keeps others
-    /// waiting for longer than the cluster's <c>write-lock</c> setting loses the lock and continues optimistically. The
+    /// If the wait times out, the transaction fails to begin with <c>SQLITE_BUSY</c>. A transaction that is idle for
+    /// the cluster's <c>write-lock</c> setting while others wait loses the lock, and can then have a conflict. The
     /// option is ignored if that setting is zero, and for read-only transactions and accounts.
     /// </remarks>
     public bool TakesWriteLock { get; init; }

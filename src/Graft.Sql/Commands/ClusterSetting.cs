@@ -30,7 +30,7 @@ public sealed class ClusterSetting
         );
 
     /// <summary>
-    /// Gets the setting for how long a transaction that holds the write lock may keep other writers waiting. At zero,
+    /// Gets the setting for how long an idle holder of the write lock may keep other writers waiting. At zero,
     /// all transactions are optimistic.
     /// </summary>
     public static ClusterSetting WriteLock { get; } =
@@ -38,7 +38,7 @@ public sealed class ClusterSetting
             "write-lock",
             initial: TimeSpan.FromSeconds(5),
             max: TimeSpan.FromMinutes(10),
-            whenOn: "a transaction loses the write lock once it has kept other writers waiting for this long",
+            whenOn: "an idle transaction loses the write lock once it has kept other writers waiting for this long",
             whenOff: "transactions take no write lock, and can conflict at commit"
         );
 

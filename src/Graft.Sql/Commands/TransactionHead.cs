@@ -31,9 +31,6 @@ internal readonly record struct TransactionHead(DateTimeOffset Time, ulong Seed,
     /// </summary>
     internal IRowIds? Ids { get; init; }
 
-    /// <summary>Called on the originating node before each statement, with whether the statement may write.</summary>
-    internal Action<bool>? OnStatement { get; init; }
-
     /// <summary>
     /// The <c>WriterSession.SchemaNumber</c> of the main database's session when the private copy was created. A
     /// session that is reused for another transaction compares this number to detect schema changes.

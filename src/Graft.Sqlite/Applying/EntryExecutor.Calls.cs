@@ -88,7 +88,6 @@ internal sealed partial class EntryExecutor
         };
         Begin(new AppliedAt(default, head.Time, head.Seed), _calls.Skipped, isReplay: !IsForked);
         (_calls.AreOpen, _inTransaction, _authorizer.IsInteractive, _calls.Ids) = (true, true, true, head.Ids);
-        _calls.OnStatement = head.OnStatement;
         session.Hooks.Ids?.BeginTransaction();
         _foreignKeys.MayBeBroken &= isAgain;
         _modes.SavesFrom = isAgain ? _modes.SavesFrom : int.MaxValue;

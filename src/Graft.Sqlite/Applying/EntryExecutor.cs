@@ -475,7 +475,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             return;
         }
 
-        _calls.BeginStatement(!statement.IsReadOnly && !statement.IsExplain && !WritesOnlyTemporary(traits));
+        _calls.HaveWritten |= !statement.IsReadOnly && !statement.IsExplain && !WritesOnlyTemporary(traits);
 
         _foreignKeys.BeginStatement();
 

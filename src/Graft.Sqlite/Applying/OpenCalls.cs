@@ -47,18 +47,9 @@ internal sealed class OpenCalls
     /// <summary>Whether a statement that may have written has run.</summary>
     internal bool HaveWritten { get; set; }
 
-    /// <inheritdoc cref="TransactionHead.OnStatement"/>
-    internal Action<bool>? OnStatement { get; set; }
-
     /// <summary>
     /// Whether the replay is only a check. A transaction that could commit is then rolled back, and rejected with
     /// <see cref="ResultCode.Done"/>.
     /// </summary>
     internal bool IsCheck { get; set; }
-
-    internal void BeginStatement(bool mayWrite)
-    {
-        HaveWritten |= mayWrite;
-        OnStatement?.Invoke(mayWrite);
-    }
 }

@@ -14,11 +14,15 @@ internal sealed class StreamingResult(
 {
     private bool _disposed;
 
+    /// <summary>Called whenever the consumer asks for a chunk.</summary>
+    internal Action? OnTake { get; init; }
+
     /// <summary>Takes the next chunk.</summary>
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
     /// <exception cref="OperationCanceledException">The query was canceled.</exception>
     internal async ValueTask<(ReadOnlyMemory<byte> Bytes, bool IsLast)> TakeAsync()
     {
+        OnTake?.Invoke();
         if (await chunks.TakeAsync() is { } chunk)
         {
             return chunk;

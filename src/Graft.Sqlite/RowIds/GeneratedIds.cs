@@ -27,6 +27,10 @@ internal sealed class GeneratedIds : IRowIdListener
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
     private readonly AppliedIds _applied = new();
+
+    // For each table, the end of the gap that is left for the rowids of the last overtaken transaction.
+    private readonly Dictionary<string, long> _gapEnds = new(StringComparer.Ordinal);
+    private ulong _overtaken;
     private long _begun;
     private int _open;
 
@@ -37,12 +41,19 @@ internal sealed class GeneratedIds : IRowIdListener
     /// Registers a new transaction. Dispose the returned allocator once the transaction's outcome is known.
     /// </summary>
     /// <param name="seed">The transaction's random seed.</param>
-    internal IdShare Open(ulong seed)
+    /// <param name="overtaken">The transaction's <see cref="LockRequest.Overtaken"/>.</param>
+    internal IdShare Open(ulong seed, ulong overtaken = 0)
     {
         lock (_gate)
         {
+            if (overtaken != 0 && overtaken != _overtaken)
+            {
+                _overtaken = overtaken;
+                _gapEnds.Clear();
+            }
+
             _open++;
-            return new IdShare(this, seed, ++_begun);
+            return new IdShare(this, seed, ++_begun) { Overtaken = overtaken };
         }
     }
 
@@ -127,6 +138,13 @@ internal sealed class GeneratedIds : IRowIdListener
                 floor += share.RandomOffset(known.Distance);
                 known.Wary--;
                 known.Begun++;
+            }
+
+            // A stalled holder of the write lock may have reserved the next rowids on its own node.
+            if (share.Overtaken != 0)
+            {
+                _gapEnds.TryAdd(table, floor + share.RandomOffset(DistanceMin));
+                floor = Math.Max(floor, _gapEnds[table]);
             }
 
             return known.Open[share] = floor + 1;

@@ -16,6 +16,9 @@ internal sealed class IdShare : IRowIds
     /// <summary>The transaction's one-based sequence number on this node, in order of start.</summary>
     internal long Number { get; }
 
+    /// <inheritdoc cref="LockRequest.Overtaken"/>
+    internal ulong Overtaken { get; init; }
+
     /// <summary>Call once the transaction has ended and its writes are visible to new transactions.</summary>
     public void Dispose()
     {

@@ -71,6 +71,13 @@ internal sealed class OpenTransaction(
     internal TimeSpan Lifetime =>
         Options.LifeMax < SqlTransactionOptions.LifeCeiling ? Options.LifeMax : SqlTransactionOptions.LifeCeiling;
 
+    /// <summary>The longest wait for the write lock.</summary>
+    internal TimeSpan LockTimeout =>
+        Options.LockTimeout > TimeSpan.Zero && Options.LockTimeout < Lifetime ? Options.LockTimeout : Lifetime;
+
+    /// <summary>Whether the transaction waits for the write lock, and has no fork yet.</summary>
+    internal bool IsQueued { get; set; }
+
     /// <summary>The user's account at the start of the transaction.</summary>
     internal Account? Account { get; set; }
 
@@ -137,8 +144,7 @@ internal sealed class OpenTransaction(
     /// <summary>Begins the transaction. <see cref="Admit"/> must be called next.</summary>
     internal void Begin(ForkedSession forked, in TransactionHead head, StatementRights? rights)
     {
-        forked.Begin(WriteLock is null ? head : head with { OnStatement = WriteLock.Excused.SetRunning }, rights);
-        WriteLock?.Excused.SetRunning(false);
+        forked.Begin(head, rights);
         _began = WriteLock is null ? _began : time.GetTimestamp();
         _ids = head.Ids;
         Volatile.Write(ref _forked, forked);
@@ -149,8 +155,7 @@ internal sealed class OpenTransaction(
     /// </summary>
     internal void Admit()
     {
-        Volatile.Write(ref _lastUsed, time.GetTimestamp());
-        Interlocked.Decrement(ref _users);
+        EndUse();
         _callLock.Release();
     }
 
@@ -169,7 +174,10 @@ internal sealed class OpenTransaction(
             }
 
             chunks.End(last);
-            return new StreamingResult(chunks, Task.CompletedTask);
+            return new StreamingResult(chunks, Task.CompletedTask)
+            {
+                OnTake = WriteLock is null ? null : WriteLock.Touch,
+            };
         }
         catch
         {
@@ -198,7 +206,7 @@ internal sealed class OpenTransaction(
     )
     {
         byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
-        await using CancellationTokenRegistration watch = WriteLock?.WatchClient(cancellation) ?? default;
+        ReadOnlyMemory<byte> result = default;
         return await SerializeAsync(
             async forked =>
             {
@@ -215,17 +223,17 @@ internal sealed class OpenTransaction(
                 }
 
                 _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
-                ReadOnlyMemory<byte> result = default;
-                forked = await RunOnCurrentDataAsync(
-                    fork =>
-                        manager.Workers.RunAsync(
-                            () => result = _running!.Run(call, () => fork.Run().Call(call, chunks)),
-                            chunks is null
-                                ? TryHere(fork, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
-                                : null
-                        ),
-                    fork => WriteLock!.CheckAsync(fork.Run().CheckCommand(Options.User))
+                await (WriteLock?.ConfirmAsync() ?? Task.CompletedTask);
+                forked = await RunOnCurrentDataAsync(RunAsync, fork =>
+                    WriteLock!.CheckAsync(fork.Run().CheckCommand(Options.User))
                 );
+                if (WriteLock is { IsLost: true } && forked.HasWritten && manager.Locks(Options))
+                {
+                    forked = await RegainLockAsync(forked.CopyCalls()[..^1], cancellation);
+                    chunks?.Restart();
+                    await RunAsync(forked);
+                }
+
                 if (!forked.IsActive)
                 {
                     await CloseAsync(SqlAnswerCodec.Decode(result).FirstFailure ?? TransactionRefusedException.Ended);
@@ -251,6 +259,14 @@ internal sealed class OpenTransaction(
             },
             cancellation
         );
+
+        Task RunAsync(ForkedSession fork) =>
+            manager.Workers.RunAsync(
+                () => result = _running!.Run(call, () => fork.Run().Call(call, chunks)),
+                chunks is null
+                    ? TryHere(fork, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
+                    : null
+            );
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
@@ -379,7 +395,6 @@ internal sealed class OpenTransaction(
         if (WriteLock is { IsBehind: true } writeLock)
         {
             TransactionCall[] earlier = forked.CopyCalls();
-            (long began, TimeSpan excused) = (time.GetTimestamp(), writeLock.Excused.Total);
             bool hasRun = !writeLock.CanCatchUp;
             try
             {
@@ -401,9 +416,7 @@ internal sealed class OpenTransaction(
 
             if (!writeLock.IsBehind || await writeLock.CatchUpAsync())
             {
-                forked = await ReplayOnNewForkAsync(earlier);
-                writeLock.Excused.SetRunning(false);
-                writeLock.Excused.RaiseTo(excused + time.GetElapsedTime(began));
+                forked = await ReplayOnNewForkAsync(earlier, LockOutcome);
             }
             else if (hasRun)
             {
@@ -411,13 +424,33 @@ internal sealed class OpenTransaction(
             }
         }
 
-        // Waiting for a thread is excused too. The stopwatch stops at the first statement that only reads.
-        WriteLock?.Excused.SetRunning(true);
         await run(forked);
         return forked;
     }
 
-    private async ValueTask<ForkedSession> ReplayOnNewForkAsync(TransactionCall[] calls)
+    // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer that has lost the
+    // lock takes it again, and validates its earlier calls now. A transaction that only reads needs neither.
+    private async ValueTask<ForkedSession> RegainLockAsync(TransactionCall[] earlier, CancellationToken cancellation)
+    {
+        LockOutcome loss = LockOutcome;
+        try
+        {
+            await WriteLock!.AcquireAsync(_forked!.Settings.Head.Seed, LockTimeout, cancellation);
+            await WriteLock.CatchUpAsync();
+        }
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
+        {
+            const string Message = "the write lock could not be taken again in time; retry the transaction";
+            SqlFailure failure = loss.Explain(new SqlFailure(SqlFailure.OfRequest, ResultCode.BusySnapshot, Message));
+            await CloseAsync(failure);
+            cancellation.ThrowIfCancellationRequested();
+            throw TransactionRefusedException.Of(failure);
+        }
+
+        return await ReplayOnNewForkAsync(earlier, loss);
+    }
+
+    private async ValueTask<ForkedSession> ReplayOnNewForkAsync(TransactionCall[] calls, LockOutcome cause)
     {
         SqlFailure? failure = null;
         try
@@ -440,6 +473,7 @@ internal sealed class OpenTransaction(
             failure = Gone($" ({exception.Message})");
         }
 
+        failure = cause.Explain(failure);
         await CloseAsync(failure);
         throw TransactionRefusedException.Of(failure);
     }
@@ -461,8 +495,10 @@ internal sealed class OpenTransaction(
     private async ValueTask<T> SerializeAsync<T>(Func<ForkedSession, ValueTask<T>> work, CancellationToken cancellation)
     {
         Interlocked.Increment(ref _users);
+        WriteLock?.SetBusy(true);
         try
         {
+            await using CancellationTokenRegistration watch = WriteLock?.WatchClient(cancellation) ?? default;
             await _callLock.WaitAsync(cancellation);
             try
             {
@@ -488,14 +524,21 @@ internal sealed class OpenTransaction(
             }
             finally
             {
-                WriteLock?.Excused.SetRunning(false);
                 _callLock.Release();
             }
         }
         finally
         {
-            Volatile.Write(ref _lastUsed, time.GetTimestamp());
-            Interlocked.Decrement(ref _users);
+            EndUse();
+        }
+    }
+
+    private void EndUse()
+    {
+        Volatile.Write(ref _lastUsed, time.GetTimestamp());
+        if (Interlocked.Decrement(ref _users) == 0)
+        {
+            WriteLock?.SetBusy(false);
         }
     }
 

@@ -111,9 +111,12 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         try
         {
+            Task<ReadOnlyMemory<byte>> running = transaction.Repeated.RunAsync(call.Number, () =>
+                RunAsync(transaction, call, asker)
+            );
             await using CancellationTokenRegistration watch = transaction.WriteLock?.WatchClient(cancellation)
                 ?? default;
-            return await transaction.Repeated.RunAsync(call.Number, () => RunAsync(transaction, call, asker));
+            return await running;
         }
         catch (TransactionRefusedException exception)
         {

@@ -22,7 +22,7 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
         };
 
     public bool IsBlocking =>
-        _isRunning && (transaction.WriteLock is { HasWaiters: true } || manager.Workers.HasWaiters);
+        transaction.WriteLock is { HasWaiters: true } || (_isRunning && manager.Workers.HasWaiters);
 
     public TimeSpan TimeLimit => transaction.TimeLimit;
 

@@ -11,14 +11,21 @@ namespace Graft.Sqlite;
 internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, TimeProvider time)
 #pragma warning restore CA1001
 {
+    private const long Busy = long.MinValue;
+
     private readonly CancellationTokenSource _released = new();
     private LockRequest? _request;
+    private long _idleSince = Busy;
+    private volatile bool _hasStalled;
 
     /// <summary>The state. Thread-safe.</summary>
     internal WriteLockState State => Volatile.Read(ref _request)?.State ?? WriteLockState.Waiting;
 
     /// <summary>Whether the transaction holds the lock while others wait for it. Thread-safe.</summary>
     internal bool HasWaiters => Volatile.Read(ref _request) is { State: WriteLockState.Held, HasWaiters: true };
+
+    /// <summary>Whether the transaction continues without the lock that it once held.</summary>
+    internal bool IsLost => State > WriteLockState.Held && !_released.IsCancellationRequested;
 
     /// <inheritdoc cref="LockRequest.IsBehind"/>
     internal bool IsBehind => _request is { IsBehind: true };
@@ -29,12 +36,14 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
     /// <summary>An index that the transaction's snapshot includes.</summary>
     internal LogIndex Index => _request is { IsBehind: false } request ? request.Index : default;
 
-    internal ExcusedTime Excused { get; } = new(time);
+    /// <inheritdoc cref="LockRequest.Overtaken"/>
+    internal ulong Overtaken => _request?.Overtaken ?? 0;
 
-    /// <summary>Waits for the lock.</summary>
+    /// <summary>Waits for the lock, at the start of the transaction or after a loss.</summary>
     /// <exception cref="TransactionRefusedException">The wait timed out, or the transaction was ended.</exception>
     internal async Task AcquireAsync(ulong token, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        Volatile.Write(ref _request, null);
         using var timer = new CancellationTokenSource(WaitTime.Clamp(timeout), time);
         using var any = CancellationTokenSource.CreateLinkedTokenSource(
             timer.Token,
@@ -43,7 +52,7 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
         );
         try
         {
-            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, Excused, any.Token));
+            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, MeasureIdle, any.Token));
         }
         catch (OperationCanceledException)
         {
@@ -68,9 +77,30 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
     /// <inheritdoc cref="IWriteLock.CatchUpAsync"/>
     internal Task<bool> CatchUpAsync() => writeLock.CatchUpAsync(_request!);
 
-    /// <summary>Excuses no more time once the client stops waiting for a call, which keeps running.</summary>
+    /// <summary>Reports the end of a stall, if any, and learns whether the leader has taken the lock.</summary>
+    internal Task ConfirmAsync() =>
+        Interlocked.Exchange(ref _hasStalled, false) ? writeLock.RenewAsync(_request!) : Task.CompletedTask;
+
+    /// <summary>Records that the client has begun to wait for a call, or is no longer waiting. Thread-safe.</summary>
+    internal void SetBusy(bool isBusy)
+    {
+        _hasStalled |= MeasureIdle() >= limit;
+        Volatile.Write(ref _idleSince, isBusy ? Busy : time.GetTimestamp());
+    }
+
+    /// <summary>Restarts the idle time, because the client is reading a result. Thread-safe.</summary>
+    internal void Touch()
+    {
+        _hasStalled |= MeasureIdle() >= limit;
+        if (Volatile.Read(ref _idleSince) is not Busy and var since)
+        {
+            Interlocked.CompareExchange(ref _idleSince, time.GetTimestamp(), since);
+        }
+    }
+
+    /// <summary>Counts the transaction as idle once the client stops waiting for a call, which keeps running.</summary>
     internal CancellationTokenRegistration WatchClient(CancellationToken cancellationToken) =>
-        cancellationToken.UnsafeRegister(_ => Excused.End(), null);
+        cancellationToken.UnsafeRegister(_ => SetBusy(false), null);
 
     /// <summary>Releases the lock or ends the wait. Thread-safe.</summary>
     internal void Release()
@@ -81,6 +111,9 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
             writeLock.Release(request);
         }
     }
+
+    private TimeSpan MeasureIdle() =>
+        Volatile.Read(ref _idleSince) is not Busy and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     private static TransactionRefusedException CreateTimeoutError(TimeSpan timeout)
     {

@@ -27,6 +27,12 @@ internal sealed class TransactionManager(
     /// <summary>The maximum number of open transactions.</summary>
     internal const int OpenMax = 500;
 
+    /// <summary>The maximum number of further transactions that wait for the write lock before they begin.</summary>
+    /// <remarks>
+    /// Each occupies one of a connection's 1,024 calls, to this node or to the leader, and the holder needs some too.
+    /// </remarks>
+    internal const int QueuedMax = 800;
+
     // The number of idle sessions kept for reuse. Each takes a few hundred KiB, including the fork. More are kept only
     // while they are reused constantly.
     private const int IdleMax = 16;
@@ -117,10 +123,12 @@ internal sealed class TransactionManager(
             ulong seed = NextRandom();
             if (transaction.WriteLock is { } writeLock)
             {
-                TimeSpan lockTimeout = options.LockTimeout;
-                bool isShorter = lockTimeout > TimeSpan.Zero && lockTimeout < transaction.Lifetime;
-                await writeLock.AcquireAsync(seed, isShorter ? lockTimeout : transaction.Lifetime, cancellationToken);
-                writeLock.Excused.SetRunning(true);
+                await writeLock.AcquireAsync(seed, transaction.LockTimeout, cancellationToken);
+                lock (_gate)
+                {
+                    RequireRoom_NeedsLock(options, isQueued: false);
+                    transaction.IsQueued = false;
+                }
             }
 
             TransactionHead head = default;
@@ -128,7 +136,7 @@ internal sealed class TransactionManager(
             StatementRights? rights = options.User is { } user
                 ? new BytecodePermissionCheck(transaction.Account, user, isQuery: false)
                 : null;
-            await writer.RunAsync(() => head = CreateHead(options, seed, Fork(ref forked)));
+            await writer.RunAsync(() => head = CreateHead(transaction, seed, Fork(ref forked)));
             transaction.Begin(forked!, head, rights);
             return transaction;
         }
@@ -322,25 +330,12 @@ internal sealed class TransactionManager(
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_ended.IsCancellationRequested, this);
-            if (
-                _open.Count >= OpenMax
-                || (
-                    options.Asker is { } asker
-                    && _open.Values.Count(other => other.Options.Asker == asker) >= OpenMax / 2
-                )
-            )
-            {
-                throw new OverloadedException(
-                    $"too many open transactions on this node ({_open.Count} open, limit {OpenMax}). "
-                        + "One user at one address may use at most half of the limit",
-                    SweepPause
-                );
-            }
-
             TimeSpan limit = Locks(options) ? LockLimit!() : default;
+            RequireRoom_NeedsLock(options, isQueued: limit > TimeSpan.Zero);
             var transaction = new OpenTransaction(this, NextRandom(), options, time)
             {
                 WriteLock = limit > TimeSpan.Zero ? new TransactionLock(WriteLock!, limit, time) : null,
+                IsQueued = limit > TimeSpan.Zero,
             };
             _open.Add(transaction.Id, transaction);
             transaction.Track();
@@ -351,6 +346,31 @@ internal sealed class TransactionManager(
             }
 
             return transaction;
+        }
+    }
+
+    private void RequireRoom_NeedsLock(SqlTransactionOptions options, bool isQueued)
+    {
+        (int limit, int share) = isQueued ? (QueuedMax, QueuedMax / 4 * 3) : (OpenMax, OpenMax / 2);
+        if (_open.Count < share)
+        {
+            return;
+        }
+
+        OpenTransaction[] all = [.. _open.Values.Where(other => other.IsQueued == isQueued)];
+        if (
+            all.Length >= limit
+            || (options.Asker is { } asker && all.Count(other => other.Options.Asker == asker) >= share)
+        )
+        {
+            throw new OverloadedException(
+                isQueued
+                    ? $"too many transactions on this node wait for the write lock ({all.Length}, limit {limit}). "
+                        + $"One user at one address may queue at most {share}; retry, or use fewer connections"
+                    : $"too many open transactions on this node ({all.Length} open, limit {limit}). "
+                        + "One user at one address may use at most half of the limit",
+                SweepPause
+            );
         }
     }
 
@@ -393,7 +413,7 @@ internal sealed class TransactionManager(
     }
 
     // Runs on the writer thread.
-    private TransactionHead CreateHead(SqlTransactionOptions options, ulong seed, ITransactionSource open)
+    private TransactionHead CreateHead(OpenTransaction transaction, ulong seed, ITransactionSource open)
     {
         // This node's clock may lag the log's time, so use the later of the two. But if the clock was adjusted since
         // the last apply, the log's time may be too far ahead, so use the clock.
@@ -403,12 +423,13 @@ internal sealed class TransactionManager(
             && _clockOffset is { } distance
             && (MeasureClockOffset() - distance).Duration() > ClockSetMin;
         now = now > open.LastTime || wasSet ? now : open.LastTime;
+        SqlTransactionOptions options = transaction.Options;
         long steps = WriteAllowance.Encode(options.StepBudget, options.TimeLimit);
         return new TransactionHead(now, seed, steps, options.ForeignKeysOff)
         {
             User = options.IsCommittedElsewhere ? null : options.User,
             TimeLimit = TimeLimit() > TimeSpan.Zero ? options.TimeLimit : TimeSpan.Zero,
-            Ids = open.Ids.Open(seed),
+            Ids = open.Ids.Open(seed, transaction.WriteLock?.Overtaken ?? 0),
             SchemaNumber = open.SchemaNumber,
         };
     }

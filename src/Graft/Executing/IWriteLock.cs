@@ -16,14 +16,14 @@ internal interface IWriteLock
     /// committed state then includes every write that was admitted before the grant.
     /// </summary>
     /// <param name="token">The token that the transaction's commit command will carry.</param>
-    /// <param name="limit">How long the holder may keep others waiting.</param>
-    /// <param name="excused">Measures the time that doesn't count toward the limit.</param>
+    /// <param name="limit">How long an idle holder may keep others waiting.</param>
+    /// <param name="idle">Returns how long the transaction has been waiting for its client. Thread-safe.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="GraftException">The group has no leader, or this node can't follow the log.</exception>
     Task<LockRequest> AcquireAsync(
         ulong token,
         TimeSpan limit,
-        ExcusedTime excused,
+        Func<TimeSpan> idle,
         CancellationToken cancellationToken
     );
 
@@ -34,6 +34,9 @@ internal interface IWriteLock
     /// <summary>Waits until this node's committed state includes the writes admitted before the grant.</summary>
     /// <returns>False if the lock was lost first.</returns>
     Task<bool> CatchUpAsync(LockRequest holder);
+
+    /// <summary>Reports a holder's idle time to the leader, and updates its state from the response.</summary>
+    Task RenewAsync(LockRequest holder);
 
     /// <summary>Releases the lock, unless the request has already ended.</summary>
     void Release(LockRequest request);

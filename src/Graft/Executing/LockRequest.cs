@@ -7,9 +7,9 @@ namespace Graft;
 /// each have an instance.
 /// </summary>
 /// <param name="token">The token that the transaction's commit command will carry.</param>
-/// <param name="limit">How long the holder may keep others waiting.</param>
-/// <param name="excused">The time that doesn't count toward the limit.</param>
-internal sealed class LockRequest(ulong token, TimeSpan limit, ExcusedTime excused)
+/// <param name="limit">How long an idle holder may keep others waiting.</param>
+/// <param name="idle">The initial value of <see cref="Idle"/>.</param>
+internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> idle)
 {
     private readonly TaskCompletionSource _granted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -20,7 +20,16 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, ExcusedTime excus
 
     internal TimeSpan Limit => limit;
 
-    internal ExcusedTime Excused => excused;
+    /// <summary>
+    /// Returns how long the transaction has been waiting for its client. For a follower's transaction, the leader has
+    /// only the last reported value.
+    /// </summary>
+    internal Func<TimeSpan> Idle { get; set; } = idle;
+
+    /// <summary>
+    /// The token of a transaction on another node that yielded shortly before the grant, and may still commit; or zero.
+    /// </summary>
+    internal ulong Overtaken { get; set; }
 
     /// <summary>The node that has the other instance; null for a transaction on the leader.</summary>
     internal NodeId? Peer { get; init; }

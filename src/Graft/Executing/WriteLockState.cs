@@ -9,7 +9,7 @@ internal enum WriteLockState : byte
     /// <summary>The transaction has ended, or its commit has entered the leader's queue.</summary>
     Released = 2,
 
-    /// <summary>The holder kept others waiting for too long.</summary>
+    /// <summary>The holder stalled while others were waiting.</summary>
     Yielded = 3,
 
     /// <summary>The leader changed, or lost contact with the transaction's node.</summary>

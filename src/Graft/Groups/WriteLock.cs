@@ -17,8 +17,11 @@ internal sealed class WriteLock
 
     private static readonly TimeSpan SilenceMin = 3 * RepeatInterval;
 
-    // Limits the turns for a holder that has almost no time left, but whose time is currently excused.
+    // Limits the turns for a holder that has almost no time left, but has not reported that yet.
     private static readonly TimeSpan Resolution = TimeSpan.FromMilliseconds(10);
+
+    // The default idle timeout, after which a stalled transaction has been rolled back.
+    private static readonly TimeSpan StallMax = TimeSpan.FromSeconds(30);
 
     private readonly WritePath _path;
     private readonly ILockingStateMachine? _machine;
@@ -30,9 +33,10 @@ internal sealed class WriteLock
     private volatile LockRequest? _holder;
     private CheckJob? _check;
 
-    // How long the holder has kept others waiting, and the clocks when that was last measured.
+    // How long the holder has kept others waiting, and when that was last measured.
     private TimeSpan _charged;
-    private (Instant At, TimeSpan Excused, bool IsCharging) _measured;
+    private (Instant At, bool IsCharging) _measured;
+    private (ulong Token, NodeId? Peer, Instant At) _yielded;
     private long _grants;
     private long _yields;
 
@@ -89,6 +93,7 @@ internal sealed class WriteLock
                 }
 
                 known?.HeardAt = now;
+                known?.Idle = received.Idle;
                 done.SetResult(known);
 
                 bool IsSame(LockRequest other) => other.Token == received.Token && other.Peer == received.Peer;
@@ -143,7 +148,8 @@ internal sealed class WriteLock
         _queue.Add(queued);
         if (isHolders && use.Bypasses)
         {
-            // The time that a part takes to replicate doesn't count against the holder.
+            // A holder that sends parts hasn't stalled, and the time that they take to replicate doesn't count.
+            (_charged, _measured) = (default, (now, false));
             holder.Upload = use.Upload;
             _barrier.Set();
         }
@@ -153,7 +159,7 @@ internal sealed class WriteLock
         }
     }
 
-    /// <summary>Takes the lock from a holder that has ended or run out of time. Call before dispatching.</summary>
+    /// <summary>Takes the lock from a holder that has ended or stalled. Call before dispatching.</summary>
     internal void Revoke(Instant now)
     {
         if (_holder is not { } holder)
@@ -161,18 +167,16 @@ internal sealed class WriteLock
             return;
         }
 
-        // A follower reports excused time late, so the difference can be negative.
-        TimeSpan excused = holder.Excused.Total;
-        _charged += _measured.IsCharging ? now - _measured.At - (excused - _measured.Excused) : default;
-        _charged = _charged > TimeSpan.Zero ? _charged : TimeSpan.Zero;
-        _measured = (now, excused, false);
+        _charged += _measured.IsCharging ? now - _measured.At : default;
+        _measured = (now, false);
         if (holder.State != WriteLockState.Held || now >= SilentAt(holder))
         {
             Pass(WriteLockState.Lost, now);
         }
-        else if (_charged >= holder.Limit)
+        else if (TimeLeft(holder) <= TimeSpan.Zero)
         {
             _yields++;
+            _yielded = (holder.Token, holder.Peer, now);
             Pass(WriteLockState.Yielded, now);
         }
     }
@@ -208,8 +212,8 @@ internal sealed class WriteLock
         }
 
         _measured.IsCharging = !_barrier.IsPending && _waiters.Count + _held.Count > 0;
-        holder.HasWaiters = _waiters.Count + _held.Count > 0;
-        TimeSpan left = holder.Limit - _charged;
+        holder.HasWaiters = _measured.IsCharging;
+        TimeSpan left = TimeLeft(holder);
         Instant yieldsAt = _measured.IsCharging ? now + (left > Resolution ? left : Resolution) : Instant.Never;
         NextDeadline = Instant.Earlier(yieldsAt, SilentAt(holder));
     }
@@ -240,6 +244,10 @@ internal sealed class WriteLock
             ? Instant.Never
             : request.HeardAt + (request.Limit > SilenceMin ? request.Limit : SilenceMin);
 
+    // A holder yields once it has both been idle and kept others waiting for its limit.
+    private TimeSpan TimeLeft(LockRequest holder) =>
+        holder.Limit - new TimeSpan(Math.Min(_charged.Ticks, holder.Idle().Ticks));
+
     private LockRequest? TakeWaiter(Instant now)
     {
         while (_waiters is [var next, ..])
@@ -247,7 +255,8 @@ internal sealed class WriteLock
             _waiters.RemoveAt(0);
             if (next.State == WriteLockState.Waiting && now < SilentAt(next))
             {
-                (_charged, _measured) = (default, (now, next.Excused.Total, false));
+                (_charged, _measured) = (default, (now, false));
+                next.Overtaken = next.Peer != _yielded.Peer && now < _yielded.At + StallMax ? _yielded.Token : 0;
                 _barrier.Set();
                 return next;
             }

@@ -6,8 +6,8 @@ namespace Graft;
 /// <summary>A follower's call of <see cref="CallMethod.WriteLock"/>. Repeating a call has no further effect.</summary>
 /// <remarks>
 /// <code>
-/// request:  state u8 · token u64 · limit, 100 ns, u64 · excused time, 100 ns, u64
-/// response: state u8 · index u64 · whether others wait u8
+/// request:  state u8 · token u64 · limit, 100 ns, u64 · idle time, 100 ns, u64
+/// response: state u8 · index u64 · whether others wait u8 · overtaken token u64
 /// </code>
 /// </remarks>
 internal static class LockCall
@@ -20,16 +20,17 @@ internal static class LockCall
         writer.Write((byte)request.State);
         writer.Write(request.Token);
         writer.Write((ulong)request.Limit.Ticks);
-        writer.Write((ulong)request.Excused.Total.Ticks);
+        writer.Write((ulong)request.Idle().Ticks);
         return body;
     }
 
-    /// <summary>Decodes a response, and updates <see cref="LockRequest.HasWaiters"/>; null on failure.</summary>
+    /// <summary>Decodes a response, and copies its other fields to the request; null on failure.</summary>
     internal static (WriteLockState State, LogIndex Index)? ReadReply(LockRequest request, CallReply reply)
     {
         var reader = new WireReader(reply.Body.Span);
         (var state, var index) = ((WriteLockState)reader.ReadByte(), new LogIndex(reader.ReadUInt64()));
         request.HasWaiters = reader.ReadByte() == 1;
+        request.Overtaken = Math.Max(request.Overtaken, reader.ReadUInt64());
         return reply.Status == ReplyStatus.Done && !reader.HasFailed ? (state, index) : null;
     }
 
@@ -39,10 +40,10 @@ internal static class LockCall
     {
         var reader = new WireReader(call.Body.Span);
         (var asked, ulong token) = ((WriteLockState)reader.ReadByte(), reader.ReadUInt64());
-        (ulong limit, ulong excused) = (reader.ReadUInt64(), reader.ReadUInt64());
+        (ulong limit, ulong idle) = (reader.ReadUInt64(), reader.ReadUInt64());
         if (
             reader.HasFailed
-            || Math.Max(limit, excused) > long.MaxValue / 4
+            || Math.Max(limit, idle) > long.MaxValue / 4
             || call.Caller.Node is not { } caller
             || !group.View.Membership.Contains(caller)
             || group.WriteLock is not { } writeLock
@@ -54,14 +55,15 @@ internal static class LockCall
             );
         }
 
-        var received = new LockRequest(token, new TimeSpan((long)limit), new ExcusedTime(clock.Time)) { Peer = caller };
-        received.Excused.RaiseTo(new TimeSpan((long)excused));
+        var received = new LockRequest(token, new TimeSpan((long)limit), () => new TimeSpan((long)idle))
+        {
+            Peer = caller,
+        };
         if (await writeLock.FindAsync(received, mayQueue: asked == WriteLockState.Waiting) is not { } request)
         {
-            return EncodeReply(group.View.Role == Role.Leader ? WriteLockState.Yielded : WriteLockState.Lost, default);
+            return EncodeReply(group.View.Role == Role.Leader ? WriteLockState.Yielded : WriteLockState.Lost);
         }
 
-        request.Excused.RaiseTo(received.Excused.Total);
         if (asked is not (WriteLockState.Waiting or WriteLockState.Held))
         {
             writeLock.Release(request);
@@ -69,20 +71,21 @@ internal static class LockCall
 
         if (!await clock.CompletesWithinAsync(request.Applied, WriteLock.RepeatInterval))
         {
-            return EncodeReply(WriteLockState.Waiting, default);
+            return EncodeReply(WriteLockState.Waiting);
         }
 
         await request.Granted;
-        return EncodeReply(request.State, request.Index, request.HasWaiters);
+        return EncodeReply(request.State, request);
     }
 
-    private static byte[] EncodeReply(WriteLockState state, LogIndex index, bool hasWaiters = false)
+    private static byte[] EncodeReply(WriteLockState state, LockRequest? granted = null)
     {
-        byte[] body = new byte[2 + sizeof(ulong)];
+        byte[] body = new byte[2 + (2 * sizeof(ulong))];
         var writer = new WireWriter(body);
         writer.Write((byte)state);
-        writer.Write(index.Value);
-        writer.Write(hasWaiters ? (byte)1 : (byte)0);
+        writer.Write(granted?.Index.Value ?? 0);
+        writer.Write(granted is { HasWaiters: true } ? (byte)1 : (byte)0);
+        writer.Write(granted?.Overtaken ?? 0);
         return body;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
     public async Task<LockRequest> AcquireAsync(
         ulong token,
         TimeSpan limit,
-        ExcusedTime excused,
+        Func<TimeSpan> idle,
         CancellationToken cancellationToken
     )
     {
@@ -26,10 +26,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         {
             CancellationToken leaderChanged = group.Reign;
             GroupView view = group.View;
-            var request = new LockRequest(token, limit, excused)
-            {
-                Peer = view.Role == Role.Leader ? null : view.Leader,
-            };
+            var request = new LockRequest(token, limit, idle) { Peer = view.Role == Role.Leader ? null : view.Leader };
             try
             {
                 await (
@@ -75,6 +72,8 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         return false;
     }
 
+    public Task RenewAsync(LockRequest holder) => RenewAsync(holder, group.Reign);
+
     public void Release(LockRequest request)
     {
         if (request.Peer is null)
@@ -114,7 +113,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
                 case (WriteLockState.Held, var index):
                     request.SetApplied(index);
                     request.Grant(group.View.Term, Now);
-                    services.Scheduler.Start(() => _ = RenewAsync(request, leaderChanged));
+                    services.Scheduler.Start(() => _ = KeepRenewingAsync(request, leaderChanged));
                     break;
                 case (not WriteLockState.Waiting, _):
                     request.TryEnd(WriteLockState.Lost);
@@ -138,7 +137,6 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         while (request.State == WriteLockState.Held)
         {
             LogIndex before = group.View.Applied;
-            request.Excused.SetRunning(true);
             try
             {
                 await group.ReadAsync(level, query: null, timeout, cancellationToken, ask: static _ => default);
@@ -151,33 +149,36 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
                     return false;
                 }
             }
-            finally
-            {
-                request.Excused.SetRunning(false);
-            }
         }
 
         return false;
     }
 
-    // Reports the excused time often enough that the leader doesn't take the lock in between.
-    private async Task RenewAsync(LockRequest request, CancellationToken leaderChanged)
+    // The leader takes the lock for a stall only after a report, so one is sent as soon as the limit is reached.
+    private async Task KeepRenewingAsync(LockRequest request, CancellationToken leaderChanged)
     {
-        TimeSpan interval = WaitTime.Clamp(request.Limit / 5);
-        interval = interval < WriteLock.RepeatInterval ? interval : WriteLock.RepeatInterval;
-        await Time.PauseAsync(interval, leaderChanged);
         while (request.State == WriteLockState.Held)
         {
+            TimeSpan left = request.Limit - request.Idle();
+            long pause = Math.Clamp(left.Ticks, RetryPause.Ticks, WriteLock.RepeatInterval.Ticks);
+            await Time.PauseAsync(left > TimeSpan.Zero ? new TimeSpan(pause) : WriteLock.RepeatInterval, leaderChanged);
             if (leaderChanged.IsCancellationRequested || group.IsStopped)
             {
                 request.TryEnd(WriteLockState.Lost);
             }
-            else if (await CallAsync(request, leaderChanged) is (> WriteLockState.Held and var state, _))
-            {
-                request.TryEnd(state);
-            }
 
-            await Time.PauseAsync(interval, leaderChanged);
+            await RenewAsync(request, leaderChanged);
+        }
+    }
+
+    private async Task RenewAsync(LockRequest request, CancellationToken leaderChanged)
+    {
+        if (
+            request is { Peer: not null, State: WriteLockState.Held }
+            && await CallAsync(request, leaderChanged) is (> WriteLockState.Held and var state, _)
+        )
+        {
+            request.TryEnd(state);
         }
     }
 

@@ -152,6 +152,21 @@ public sealed class ActivityTests
     }
 
     [Fact]
+    public async Task The_time_limit_includes_the_pauses_of_a_holder()
+    {
+        await using SqliteServer server = await StartAsync();
+        await WriteAsync(server);
+        Parse(await server.Client.PostAsync("/api/v1/settings", """{"write_lock":"10m"}"""));
+        Parse(await server.Client.PostAsync("/api/v1/settings", """{"write_time_limit":"1ms"}"""));
+        const string Insert = """["INSERT INTO t VALUES (1)"]""";
+        Parse(await server.Client.PostAsync("/db/execute?timeout=1h&lock&tx=begin&idle=10m", Insert));
+
+        string next = await server.Client.PostAsync("/db/execute?timeout=5m&time_limit=1h", Insert);
+
+        Assert.Contains("rows_affected", next, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_endless_queued_write_keeps_its_step_budget()
     {
         await using SqliteServer server = await StartAsync();

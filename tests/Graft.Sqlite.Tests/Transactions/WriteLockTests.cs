@@ -151,22 +151,154 @@ public sealed class WriteLockTests
 
                 Assert.InRange(world.World.Time.Elapsed - began, Limit, Limit + (5 * Flush));
                 Assert.Equal(1, StatusOf(at("a")).Yields);
-                await world.World.DelayAsync(Limit);
-                await AssertConflictAsync(holder, "because it kept other writers waiting");
+                Assert.Equal("0", await RunAsync(holder, Read));
+                Exception conflict = await Assert.ThrowsAsync<TransactionConflictException>(() =>
+                    RunAsync(holder, Add)
+                );
+                Assert.Contains("because it kept other writers waiting", conflict.Message, StringComparison.Ordinal);
             }
         );
 
     [Theory]
     [InlineData("a")]
     [InlineData("b")]
-    public void The_time_in_which_a_holder_writes_does_not_count(string node) =>
+    public void A_holder_keeps_the_lock_until_it_has_been_idle_for_the_limit(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction holder = await BeginRemoteAsync(at(node), Limit);
+                await RunAsync(holder, Read);
+                Task<SqlTransaction> waiting = at("c").BeginAsync(Locking).AsTask();
+
+                for (int i = 0; i < 4; i++)
+                {
+                    await world.World.DelayAsync(Limit - (7 * Flush));
+                    await RunAsync(holder, Read);
+                }
+
+                TimeSpan began = world.World.Time.Elapsed;
+                await waiting;
+                Assert.InRange(world.World.Time.Elapsed - began, Limit - Flush, Limit + (3 * Flush));
+            }
+        );
+
+    [Fact]
+    public void A_holder_that_reads_a_large_result_is_not_idle() =>
+        Play(
+            static async (world, at) =>
+            {
+                const string Large = "SELECT zeroblob(1000000) FROM json_each('[1,2,3]')";
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                Task<SqlTransaction> waiting = at("c").BeginAsync(Locking).AsTask();
+
+                await foreach (SqlAnswer piece in (await holder.StreamAsync(TestDatabase.Request(Large))).Pieces)
+                {
+                    Assert.Null(piece.FirstFailure);
+                    await world.World.DelayAsync(Limit - Flush);
+                }
+
+                Assert.False(waiting.IsCompleted);
+                await IncrementAsync(holder);
+                await IncrementAsync(await waiting);
+            }
+        );
+
+    [Theory]
+    [InlineData("a", false)]
+    [InlineData("b", false)]
+    [InlineData("a", true)]
+    [InlineData("b", true)]
+    public void A_writer_takes_a_lost_lock_again_at_its_next_statement(string node, bool changesLeader) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction holder = await BeginRemoteAsync(at(node), Limit);
+                await RunAsync(holder, "INSERT INTO item(body) VALUES (random()) RETURNING *");
+                if (changesLeader)
+                {
+                    await at("a").Group.TransferLeadershipAsync();
+                }
+
+                await WriteAsync(at("c"), Add);
+
+                Assert.Equal("1", await RunAsync(holder, Read));
+                Task writing = WriteAsync(at("c"), Add);
+                await world.World.DelayAsync(Limit / 2);
+                await IncrementAsync(holder);
+                await writing;
+                Assert.Equal("3", await QueryAsync(at("a"), Read));
+                Assert.Equal("2", await QueryAsync(at("a"), "SELECT count(*) FROM item"));
+            }
+        );
+
+    [Fact]
+    public void A_writer_that_cannot_take_the_lock_again_is_rolled_back() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqlTransaction stalled = await BeginRemoteAsync(at("a"), Limit / 5);
+                await RunAsync(stalled, Add);
+                SqlTransaction next = await at("b").BeginAsync(Locking);
+
+                await Assert.ThrowsAsync<TransactionConflictException>(() => RunAsync(stalled, Add));
+
+                Assert.False(stalled.IsOpen);
+                await IncrementAsync(next);
+                Assert.Equal("1", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void Later_holders_on_all_nodes_leave_a_stalled_holder_its_rowids(string node) =>
+        Play(
+            async (_, at) =>
+            {
+                SqlTransaction stalled = await at(node).BeginAsync(Locking);
+                await RunAsync(stalled, "INSERT INTO item(body) VALUES (1), (2) RETURNING id");
+
+                for (int i = 0; i < 9; i++)
+                {
+                    await IncrementAsync(await at("cba".Substring(i % 3, 1)).BeginAsync(Locking));
+                }
+
+                await stalled.CommitAsync();
+                Assert.Equal("11", await QueryAsync(at("a"), "SELECT count(*) FROM item WHERE id < 1100"));
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void Waiters_have_their_own_limit_and_leave_room_for_other_transactions(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransactionOptions options = Locking with { Asker = ("app", "host") };
+                SqlTransaction holder = await at(node).BeginAsync(options);
+
+                Task waiters = AllAsync(600, async _ => await (await at(node).BeginAsync(options)).RollbackAsync());
+                await world.World.DelayAsync(5 * Flush);
+
+                await Assert.ThrowsAsync<OverloadedException>(async () => await at(node).BeginAsync(options));
+                await using SqlTransaction reader = await at(node).BeginAsync(options with { IsReadOnly = true });
+                await IncrementAsync(holder);
+                await waiters;
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void The_time_in_which_a_holders_call_runs_does_not_count(string node) =>
         Play(
             async (world, at) =>
             {
                 SqlTransaction holder = await at(node).BeginAsync(Locking);
                 Task<SqlTransaction> waiting = at("c").BeginAsync(Locking).AsTask();
 
-                at(node).Machine.Transactions.Find(holder.Id)!.WriteLock!.Excused.SetRunning(true);
+                at(node).Machine.Transactions.Find(holder.Id)!.WriteLock!.SetBusy(true);
                 await world.World.DelayAsync(3 * Limit);
 
                 Assert.False(waiting.IsCompleted);
@@ -205,7 +337,7 @@ public sealed class WriteLockTests
         );
 
     [Fact]
-    public void Waiters_ask_the_next_leader_and_the_holder_continues_optimistically() =>
+    public void Waiters_ask_the_next_leader_and_the_holder_loses_the_lock() =>
         Play(
             static async (world, at) =>
             {
