@@ -27,7 +27,8 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
     internal Func<TimeSpan> Idle { get; set; } = idle;
 
     /// <summary>
-    /// The token of a transaction on another node that yielded shortly before the grant, and may still commit; or zero.
+    /// Nonzero if a transaction on another node may have lost the lock shortly before the grant, and may still commit.
+    /// The value identifies the loss: it is that transaction's token, or the new leader's term.
     /// </summary>
     internal ulong Overtaken { get; set; }
 

@@ -22,6 +22,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         CancellationToken cancellationToken
     )
     {
+        Term first = group.View.Term;
         while (true)
         {
             CancellationToken leaderChanged = group.Reign;
@@ -36,6 +37,12 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
                 );
                 if (await TryBeginAsync(request, cancellationToken))
                 {
+                    // A wait that has outlasted a leader was probably for a holder, which the new leader doesn't know.
+                    if (request.Overtaken == 0 && request.Term != first)
+                    {
+                        request.Overtaken = request.Term.Value;
+                    }
+
                     return request;
                 }
             }

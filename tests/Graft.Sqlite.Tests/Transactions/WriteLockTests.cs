@@ -360,6 +360,24 @@ public sealed class WriteLockTests
         );
 
     [Fact]
+    public void A_waiter_leaves_the_previous_leaders_holder_its_rowids() =>
+        Play(
+            static async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                await RunAsync(holder, "INSERT INTO item(body) VALUES (1) RETURNING id");
+                Task<SqlTransaction> waiting = at("b").BeginAsync(Locking).AsTask();
+                await world.World.DelayAsync(Flush);
+
+                await at("a").Group.TransferLeadershipAsync();
+                await IncrementAsync(await waiting);
+                await holder.CommitAsync();
+
+                Assert.Equal("2", await QueryAsync(at("a"), "SELECT count(*) FROM item"));
+            }
+        );
+
+    [Fact]
     public void A_follower_that_vanishes_costs_the_limit_only_once() =>
         Play(
             static async (world, at) =>
