@@ -297,13 +297,14 @@ internal sealed class ProgramNode : IAsyncDisposable
 
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
         DirectoryStatus? directories = _directories?.Describe();
-        string missed = IsUp ? MissedDatabase.Describe(host.Runner.Findings, HasReplicatedDatabase) : "";
+        FileWarnings findings = host.Runner.Findings;
+        string missed = IsUp ? findings.RecentRefusal ?? MissedDatabase.Describe(findings, HasReplicatedDatabase) : "";
         string[] notes =
         [
             _health.Note,
             aboutFiles,
             directories?.Notes ?? "",
-            host.Runner.Findings.ToString(),
+            findings.ToString(),
             MissingPages,
             _switch!.Warning,
         ];

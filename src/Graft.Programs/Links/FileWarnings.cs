@@ -12,8 +12,28 @@ internal sealed class FileWarnings(ILogger logger)
     // NodeVitals.ProgramNotes is limited to 4,096 bytes, and other notices need space too.
     private const int DirectoryCharactersMax = 2000;
 
+    private const int RefusalNoticesMax = 20;
+
+    // Only the absence of further refusals shows that their cause is gone.
+    private static readonly TimeSpan RefusalLifetime = TimeSpan.FromMinutes(10);
+
     private readonly Lock _gate = new();
     private readonly HashSet<(Finding Kind, string Subject)> _all = [];
+    private (string Text, long At)? _refusal;
+
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Why the application has recently failed to use a database, or null if it hasn't.</summary>
+    internal string? RecentRefusal
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _refusal is var (text, at) && Time.GetElapsedTime(at) < RefusalLifetime ? text : null;
+            }
+        }
+    }
 
     /// <summary>Returns whether a path is known not to exist.</summary>
     internal Func<string, bool> IsGone { get; init; } = IsMissing;
@@ -49,6 +69,15 @@ internal sealed class FileWarnings(ILogger logger)
         var finding = (Finding)kind;
         lock (_gate)
         {
+            if (finding == Finding.Refusal)
+            {
+                _refusal = (Describe(finding, subject), Time.GetTimestamp());
+                if (_all.Count(static each => each.Kind == Finding.Refusal) >= RefusalNoticesMax)
+                {
+                    return;
+                }
+            }
+
             if (_all.Count >= CountMax || !_all.Add((finding, subject)))
             {
                 return;
@@ -115,7 +144,7 @@ internal sealed class FileWarnings(ILogger logger)
             Finding.OtherFolder => $"The application writes files in {subject}. These files are not replicated. "
                 + "If they must survive a failover, add --files DIR on all machines. If they are temporary, "
                 + "--exclude DIR hides this message.",
-            Finding.Limitation => subject,
+            Finding.Limitation or Finding.Refusal => subject,
         };
     }
 

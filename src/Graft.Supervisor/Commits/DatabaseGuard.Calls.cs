@@ -189,7 +189,7 @@ internal sealed partial class DatabaseGuard
         const string Advice =
             "graft run doesn't support journal_mode MEMORY and OFF. Use WAL, DELETE, TRUNCATE or PERSIST.";
         _reports.Refuse(call, "write without a journal to", Advice);
-        _reports.ReportLimitation($"Writes to {_files.Path} fail, because the application uses no journal. {Advice}");
+        _reports.ReportRefusal($"Writes to {_files.Path} fail, because the application uses no journal. {Advice}");
     }
 
     private long FindCommittedLength()

@@ -64,12 +64,12 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     /// <summary>Logs why the database's commits fail.</summary>
     internal void WarnOfCommit(string reason) => Warn(reason, $"A commit to {path} failed: {reason}");
 
-    /// <summary>Reports a setting that the application has to change, also to <c>graft doctor</c>.</summary>
-    internal void ReportLimitation(string text)
+    /// <summary>Reports a write that failed because of a setting that the application has to change.</summary>
+    internal void ReportRefusal(string text)
     {
-        if (!settings.IsOldNode && _logged.TryAdd(text, 1))
+        if (!settings.IsOldNode)
         {
-            Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Limitation);
+            Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Refusal);
         }
     }
 

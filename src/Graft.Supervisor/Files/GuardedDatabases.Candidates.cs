@@ -305,21 +305,19 @@ internal sealed partial class GuardedDatabases
         _past.Refused++;
         _calls.Complete(call, -error);
         string text = $"The application can't use the SQLite database {path}, because it can't be replicated: {reason}";
-        if (_reported.Count >= ReportsMax || !_reported.Add(text))
+        if (!_isOldNode)
         {
-            return;
+            Report(Finding.Refusal, text);
         }
-
-        if (_isOldNode)
+        else if (_reported.Count < ReportsMax && _reported.Add(text))
         {
             _node.Log(LogLevel.Warning, text);
-            return;
         }
+    }
 
+    private void Report(Finding finding, string text)
+    {
         byte[] body = Encoding.UTF8.GetBytes(text);
-        _node.Post(
-            new MessageHeader(body.Length, (byte)SupervisorMessage.Found, 0, 0, (ulong)Finding.Limitation),
-            body
-        );
+        _node.Post(new MessageHeader(body.Length, (byte)SupervisorMessage.Found, 0, 0, (ulong)finding), body);
     }
 }

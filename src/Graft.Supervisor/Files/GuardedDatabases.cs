@@ -419,6 +419,11 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             _databases.Add(null);
         }
 
+        if (database.Position == DatabasesMax * 9 / 10 && !_isOldNode)
+        {
+            Report(Finding.Limitation, $"The application has reached 90% of the limit of {DatabasesMax} databases.");
+        }
+
         _databases[database.Position] = database;
         var settings = new GuardSettings((byte)database.Position, database.Name, isReplicated, _isOldNode, _keepsWal);
         (database.Files, database.Guard) = (files, new DatabaseGuard(settings, files, _calls, _node));

@@ -58,6 +58,12 @@ internal enum Finding : byte
     /// Sent only in protocol 2.
     /// </summary>
     Limitation = 4,
+
+    /// <summary>
+    /// The application has just failed to use a database that can't be replicated. The text is a complete message.
+    /// Sent for every such failure, and only in protocol 2.
+    /// </summary>
+    Refusal = 5,
 }
 
 /// <summary>The severity of a line for the node's log.</summary>

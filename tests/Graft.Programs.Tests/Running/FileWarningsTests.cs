@@ -6,6 +6,23 @@ namespace Graft.Programs.Tests;
 public sealed class FileWarningsTests
 {
     [Fact]
+    public void A_refused_database_is_a_problem_until_the_refusals_have_stopped()
+    {
+        var clock = new SteppedClock();
+        var warnings = new FileWarnings(NullLogger.Instance) { Time = clock };
+        for (int i = 0; i < 2; i++)
+        {
+            warnings.Add((int)Finding.Refusal, "Too many.");
+            clock.Advance(540);
+            Assert.Equal("Too many.", warnings.RecentRefusal);
+        }
+
+        clock.Advance(60);
+        Assert.Null(warnings.RecentRefusal);
+        Assert.Equal("Too many.", warnings.ToString());
+    }
+
+    [Fact]
     public void A_large_tree_of_unreplicated_directories_hides_no_other_finding()
     {
         const int NotesMax = 4096;

@@ -124,6 +124,7 @@ public sealed class JournalModeTests : IDisposable
 
         Assert.Contains("disk I/O error", answers);
         node.WaitFor(() => node.Found.Any(found => found.Text.Contains("MEMORY and OFF", StringComparison.Ordinal)));
+        Assert.Contains(node.Found, static found => found.What == Finding.Refusal);
         node.EndInput();
         Assert.Equal(0, node.WaitForExit());
         _folder.AssertCopied();
