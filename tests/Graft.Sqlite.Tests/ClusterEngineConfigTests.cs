@@ -4,6 +4,15 @@ public sealed class ClusterEngineConfigTests
 {
     private static Fingerprint Another => new("0123456789abcdef0123456789abcdef", "SQLite 9.9.9");
 
+    [Theory]
+    [InlineData("ATOMIC_INTRINSICS=0", "ATOMIC_INTRINSICS=1")]
+    [InlineData("MUTEX_W32", "MUTEX_PTHREADS")]
+    public void Only_released_rules_tell_the_Windows_build_from_the_Linux_build(string windows, string linux)
+    {
+        Assert.Equal(linux, FingerprintProbe.Normalize(windows, SqlRules.Fifth));
+        Assert.Equal(windows, FingerprintProbe.Normalize(windows, SqlRules.Fourth));
+    }
+
     [Fact]
     public async Task Requests_are_rejected_until_the_engine_is_agreed()
     {

@@ -35,7 +35,7 @@ internal static class FingerprintProbe
     {
         var text = new StringBuilder();
         text.Append(library.SourceId).Append('\n');
-        text.AppendJoin('\n', library.CompileOptions).Append('\n');
+        text.AppendJoin('\n', library.CompileOptions.Select(option => Normalize(option, rules))).Append('\n');
         text.Append(FixedSettings.Pragmas).Append('\n');
         IEnumerable<string> limits = FixedSettings
             .LimitsOf(rules)
@@ -63,4 +63,17 @@ internal static class FingerprintProbe
             $"SQLite {library.Version}{set}, {keys}, fingerprint {Convert.ToHexStringLower(hash.AsSpan(0, 4))}"
         );
     }
+
+    /// <summary>
+    /// Replaces an option that only selects a platform's synchronization primitives with its value on Linux, because it
+    /// doesn't affect results. The fingerprints of released rule sets can't change.
+    /// </summary>
+    internal static string Normalize(string option, SqlRules rules) =>
+        option switch
+        {
+            _ when rules.Number < SqlRules.Fifth.Number => option,
+            "ATOMIC_INTRINSICS=0" => "ATOMIC_INTRINSICS=1",
+            "MUTEX_W32" => "MUTEX_PTHREADS",
+            _ => option,
+        };
 }
