@@ -54,6 +54,7 @@ internal sealed class NodeLayer(
                 Seconds = simulatedSeconds,
                 Faults = arguments?.Faults,
                 ReplicatesEffects = subject is null && arguments?.UsesEffects(seed) == true,
+                EndsInOutage = subject is null && seed % 7 == 6,
                 Trace = trace,
                 Subject = subject,
             }

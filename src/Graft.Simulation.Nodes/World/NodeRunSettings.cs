@@ -42,6 +42,12 @@ public sealed class NodeRunSettings
     /// </summary>
     internal bool ReplicatesEffects { get; init; }
 
+    /// <summary>
+    /// Whether the run ends with lasting faults that the health evaluation must report. Requires that there is no
+    /// <see cref="Subject"/>.
+    /// </summary>
+    internal bool EndsInOutage { get; init; }
+
     /// <summary>The state machine under test, or null to use the simulation's own.</summary>
     internal Subject? Subject { get; init; }
 

@@ -132,7 +132,12 @@ public sealed partial class NodeWorld
         await CheckIdleAsync();
         await CheckBlockedPoolsAsync();
         await PlayLossesAsync();
-        if (await PlayMajorityLossAsync())
+        if (_settings.EndsInOutage)
+        {
+            await PlayOutageAsync();
+        }
+
+        if (_settings.EndsInOutage || await PlayMajorityLossAsync())
         {
             _isOver = true;
             return;
