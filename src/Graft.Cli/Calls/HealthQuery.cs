@@ -64,7 +64,7 @@ internal static class HealthQuery
         // With a silent member, the view is outdated, and the caller starts over.
         if (!vitals.HasQuorum(view) || vitals.Silent.Count > 0)
         {
-            return vitals;
+            return vitals with { IsLagUnknown = vitals.HasQuorum(view) };
         }
 
         if (!isCheck && vitals.All.Any(row => vitals.Find(row.Node)!.HasActivity))
