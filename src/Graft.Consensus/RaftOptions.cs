@@ -116,6 +116,11 @@ public sealed class RaftOptions
     /// </summary>
     internal TimeSpan? SoleVoterDelayMax { get; init; }
 
+    /// <summary>
+    /// Returns the number of voters that must result if the leader promotes joining members. Null for no minimum.
+    /// </summary>
+    internal Func<int>? VotersMin { get; init; }
+
     internal TimeSpan SnapshotStall => SnapshotStallTimeout ?? ElectionTimeout * 10;
 
     internal TimeSpan DiskStall => DiskStallTimeout ?? ElectionTimeout * 2;

@@ -1,8 +1,11 @@
 namespace Graft.Sqlite;
 
 /// <summary><content>Checks commands before they are appended to the log.</content></summary>
-public sealed partial class SqliteStateMachine : ICommandGate
+public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 {
+    bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) =>
+        SqlCommandCodec.PeekKind(command) is SqlCommandKind.Agree or SqlCommandKind.Switch or SqlCommandKind.TimeZone;
+
     /// <inheritdoc/>
     ReadOnlyMemory<byte> ICommandGate.Admit(ReadOnlyMemory<byte> command)
     {

@@ -104,6 +104,10 @@ internal static partial class Planted
     // The write lock.
     internal const bool LockOutlivesTerm = Id == nameof(LockOutlivesTerm); // write-lock.md, W6
 
+    // Unattended rollouts.
+    internal const bool ReadyAfterDefaultGroup = Id == nameof(ReadyAfterDefaultGroup); // node.md, R13
+    internal const bool PredecessorRemovedEarly = Id == nameof(PredecessorRemovedEarly); // node.md, R12
+
     // Members.
     internal const bool RemovalForgotten = Id == nameof(RemovalForgotten); // E11
     internal const bool RemovedAsksOldMembersOnly = Id == nameof(RemovedAsksOldMembersOnly); // E11

@@ -50,17 +50,15 @@ public sealed class EmergencyTests
     }
 
     [Fact]
-    public async Task A_machine_rejoins_after_disk_loss_and_its_old_member_is_removed()
+    public async Task A_machine_rejoins_after_disk_loss_and_replaces_its_old_member()
     {
         await using ThreeMachines machines = await BuildAsync();
         string[] lines = await ReadAsync("replace-a-machine.md");
         Assert.Equal("graft status", lines[0]);
         await machines.LoseDiskAsync(2);
-        await machines.TypeAsync(2, "systemctl start graft");
+        await machines.UntilAsync(0, lines[0], says: "2/3 voters up");
 
-        string status = await machines.UntilAsync(0, lines[0], says: "3/4 voters up, tolerates 0 failures");
-        string remove = status[status.IndexOf("graft member remove n", StringComparison.Ordinal)..].Trim();
-        await machines.TypeAsync(0, remove);
+        await machines.TypeAsync(2, "systemctl start graft");
 
         await machines.UntilAsync(0, "graft status --check", says: "3/3 voters up, tolerates 1 failure");
         await machines.TypeAsync(0, lines[^1]);

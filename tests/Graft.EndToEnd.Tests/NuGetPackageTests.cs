@@ -64,11 +64,11 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
     }
 
     [Fact]
-    public async Task The_template_runs_on_three_nodes_and_survives_the_loss_of_one()
+    public async Task The_template_survives_the_replacement_of_every_disk_and_the_loss_of_a_node()
     {
         TypeSource();
         Type("dotnet new install Graft.Templates && dotnet new graft -o Tally && cd Tally");
-        TypeThreeNodes("dotnet run --no-build -lp node$node");
+        TypeThreeNodes("dotnet run --no-build -lp node$node", replacesDisks: true);
         await _session.AssertAsync(_bound.Token);
     }
 
@@ -121,7 +121,7 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
     }
 
     // Each node gets its own process group, so that a kill also reaches the child process of dotnet.
-    private void TypeThreeNodes(string start)
+    private void TypeThreeNodes(string start, bool replacesDisks = false)
     {
         Type("nodes=(127.0.0.1:4101 127.0.0.1:4102 127.0.0.1:4103); ports=(\"${nodes[@]#*:}\")");
         Type("sed -i \"s/:4101/:${ports[0]}/; s/:4102/:${ports[1]}/; s/:4103/:${ports[2]}/\" Properties/launch*");
@@ -129,6 +129,16 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         Type("totals() { grep -c ^total node$1.log; }; counts() { until (($(totals $1) > $2)); do sleep 0.1; done; }");
         Type($"set -m; for node in 3 2 1; do : > node$node.log; {start} >> node$node.log & pids[node]=$!; done");
         Type("counts 1 1 && counts 2 1 && counts 3 1");
+        if (replacesDisks)
+        {
+            // A node prints totals once it has replaced its former self. A lost write would repeat a total.
+            Type(
+                "for node in 1 2 3; do kill -9 -- -${pids[node]}; wait ${pids[node]} 2> /dev/null; "
+                    + $"rm -r data/node$node; before=$(totals $node); {start} >> node$node.log & pids[node]=$!; "
+                    + "counts $node $((before + 1)); done"
+            );
+        }
+
         Type("kill -9 -- -${pids[1]}; counts 2 $(($(totals 2) + 2)) && counts 3 $(($(totals 3) + 2))");
         Type("grep -h ^total node?.log | sort | uniq -d");
         Type("kill -- -${pids[2]} -${pids[3]}; wait ${pids[2]} ${pids[3]}");

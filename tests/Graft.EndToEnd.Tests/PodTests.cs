@@ -55,8 +55,7 @@ public sealed partial class PodTests
         // The pod that bootstrapped the cluster restarts with an empty volume.
         await pods.LoseAsync(0);
         pods.Start(0);
-        string advice = await pods.AssertOneClusterAsync(4, 0, 1, 2);
-        await pods.RunAsync(0, "member", "remove", LostMember().Match(advice).Groups["id"].Value, "-c", pods.Cluster);
+        await pods.AssertOneClusterAsync(3, 0, 1, 2);
 
         foreach (int pod in (int[])[2, 1, 0])
         {

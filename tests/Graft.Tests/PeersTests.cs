@@ -210,14 +210,14 @@ public sealed partial class PeersTests
     private static string ReadManifest() =>
         File.ReadAllText(Path.Join(SourceTree.Root, "examples", "KeyValue", "statefulset.yaml"));
 
-    private static void UsePeers(MemoryCluster world, params string[] peers) =>
+    internal static void UsePeers(MemoryCluster world, params string[] peers) =>
         world.Configure = (_, options) =>
         {
             (options.Found, options.ForceNew) = (false, false);
             Array.ForEach(peers, peer => options.Peers.Add(MemoryCluster.At(peer)));
         };
 
-    private static Task<GraftNode[]> StartAllAsync(MemoryCluster world, params string[] names) =>
+    internal static Task<GraftNode[]> StartAllAsync(MemoryCluster world, params string[] names) =>
         ContextTasks.WhenAllAsync(names.Select(name => world.StartAsync(name)));
 
     private static async Task AssertOneClusterAsync(MemoryCluster world, int voters)

@@ -210,7 +210,7 @@ public sealed partial class RaftCore
             }
         }
 
-        if (!change.Edits.IsEmpty)
+        if (!change.Edits.IsEmpty && next.IncomingVoters.Length >= (_options.VotersMin?.Invoke() ?? 0))
         {
             AppendOwn(leader, next);
         }

@@ -104,7 +104,8 @@ public static class CallMethod
     internal const ushort Space = 19;
 
     /// <summary>
-    /// Asks whether a node serves <see cref="Backup"/>. No request body. The response is only a status.
+    /// Asks whether a node serves <see cref="Backup"/>. No request body. The response identifies the backup that the
+    /// node was restored from, in UTF-8, or is empty.
     /// </summary>
     internal const ushort ProbeBackup = 20;
 

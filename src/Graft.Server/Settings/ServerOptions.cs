@@ -357,7 +357,7 @@ public sealed class ServerOptions
     internal NodeOptions ToNodeOptions(NodeAddress listens)
     {
         NodeOptions node = _node.Copy();
-        node.Listen = listens;
+        (node.Listen, node.ListedServers) = (listens, node.Join.Count + 1);
         node.HasDatabaseBackup = StateMachine is null;
         node.Logger = LoggerFactory?.CreateLogger("Graft");
         var shares = MemoryShares.Of(MemoryBytes);

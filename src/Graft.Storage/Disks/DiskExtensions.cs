@@ -36,4 +36,23 @@ internal static class DiskExtensions
         file.Write(content, 0);
         file.Flush();
     }
+
+    /// <summary>Atomically and durably creates or replaces a small file in the root directory.</summary>
+    internal static void ReplaceRootFile(this IDisk disk, string name, ReadOnlySpan<byte> content)
+    {
+        disk.CreateDirectory("");
+        disk.WriteNewFile($"{name}.new", content);
+        disk.Rename($"{name}.new", name);
+        disk.FlushDirectory("");
+    }
+
+    /// <summary>Durably deletes a file in the root directory, if the file exists.</summary>
+    internal static void DeleteRootFile(this IDisk disk, string name)
+    {
+        if (disk.FileExists(name))
+        {
+            disk.Delete(name);
+            disk.FlushDirectory("");
+        }
+    }
 }

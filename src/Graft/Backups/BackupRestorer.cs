@@ -94,6 +94,7 @@ internal static class BackupRestorer
             log.Close();
         }
 
+        new RestoredDirectory(disk).Record(options.Node, verified);
         disk.Delete(Marker);
         disk.FlushDirectory("");
         return options.Cluster;

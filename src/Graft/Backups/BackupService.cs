@@ -26,6 +26,9 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     private readonly Dictionary<Hello, Download> _idle = new(ReferenceEqualityComparer.Instance);
     private int _open;
 
+    /// <inheritdoc cref="RestoredDirectory.Backup"/>
+    internal string RestoredFrom { get; init; } = "";
+
     /// <summary>Encodes the request that starts a download.</summary>
     internal static byte[] EncodeStart(bool allowStale, TimeSpan readTimeout)
     {

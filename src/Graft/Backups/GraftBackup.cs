@@ -29,13 +29,14 @@ public static class GraftBackup
     /// a new cluster, which other nodes with empty directories then join.
     /// </summary>
     /// <remarks>
-    /// Restore into one directory only, because each call creates a separate cluster. The backup is verified before
+    /// Nodes with <c>Peers</c> may all restore the same backup: one of them starts the cluster, and the others discard
+    /// their copies and join. Without <c>Peers</c>, restore into one directory only. The backup is verified before
     /// anything is written. If writing fails or is interrupted, no node starts with the directory; delete the
     /// directory's contents and retry. The storage of an <see cref="IDiskStateMachine"/> must be empty too.
     /// </remarks>
     /// <param name="backupFile">The path of the backup.</param>
     /// <param name="dataDirectory">The node's data directory, which is created if necessary.</param>
-    /// <returns>The ID of the new cluster.</returns>
+    /// <returns>The ID that the new cluster has if this node starts it.</returns>
     /// <exception cref="InvalidDataException">
     /// The file is not a backup, is truncated or corrupt, or has the format of a newer version.
     /// </exception>

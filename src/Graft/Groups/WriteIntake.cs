@@ -85,6 +85,12 @@ internal sealed class WriteIntake : IResumingGroup
             throw new RejectedException(RejectReason.Stopping, "This node is stopping.");
         }
 
+        TimeSpan timeout = options.Timeout > TimeSpan.Zero ? options.Timeout : _settings.DefaultTimeout;
+        if (form == WriteForm.Command && LacksVoters && (_commands as ISetupGate)?.IsSetup(command) != true)
+        {
+            return WriteOnceFormedAsync(command, options, _services.Clock.Now + timeout, hops, cancellation);
+        }
+
         if (Interlocked.Add(ref _queuedBytes, command.Length + 1) > _settings.QueuedBytesMax)
         {
             Interlocked.Add(ref _queuedBytes, -(command.Length + 1));
@@ -95,7 +101,6 @@ internal sealed class WriteIntake : IResumingGroup
             );
         }
 
-        TimeSpan timeout = options.Timeout > TimeSpan.Zero ? options.Timeout : _settings.DefaultTimeout;
         PendingWrite write = _pool.Rent();
         Instant now = _services.Clock.Now;
         write.Begin(form, command, options, now + timeout, hops);
@@ -106,6 +111,32 @@ internal sealed class WriteIntake : IResumingGroup
         write.ListenTo(cancellation);
         Offer(write, now);
         return task;
+    }
+
+    private bool LacksVoters => _settings.Formation?.Admits(_view.Now.Membership) == false;
+
+    private async ValueTask<WriteResult> WriteOnceFormedAsync(
+        ReadOnlyMemory<byte> command,
+        WriteOptions options,
+        Instant deadline,
+        byte hops,
+        CancellationToken cancellation
+    )
+    {
+        while (LacksVoters)
+        {
+            // Give up early enough for a remote caller to receive the reason.
+            _inbox.ThrowIfClosed();
+            if (options.IsNeverHeld || _services.Clock.Now + (2 * RetryAfter) >= deadline)
+            {
+                throw new RejectedException(RejectReason.NoQuorum, _settings.Formation!.Explain(_settings.Group));
+            }
+
+            await Task.Delay(RetryAfter, _services.Clock.Time, cancellation);
+        }
+
+        options = options with { Timeout = WaitTime.Clamp(deadline - _services.Clock.Now) };
+        return await WriteAsync(WriteForm.Command, command, options, cancellation, hops);
     }
 
     private void Offer(PendingWrite write, Instant now)

@@ -14,6 +14,7 @@ internal sealed class HealthReport
         EvidenceRules.Rules,
         GroupRules.Rules,
         MemberRules.Rules,
+        FormationRules.Rules,
         StateRules.Rules,
         VersionRules.Rules,
         ConfigurationRules.Rules,

@@ -30,6 +30,15 @@ internal static class LostMember
                     && other.SilentFor < member.SilentFor
                 );
         string remove = $"graft member remove {MemberText.Unique(view, member)}{commandSuffix}";
+        if (successor is { Member.Role: MemberRole.Learner } && Votes(member))
+        {
+            return (
+                $"{name} lost its disk and rejoined as a new node, which will take its place. Check again",
+                "graft status" + commandSuffix
+            );
+        }
+
+        // Up to release 0.3.0, the new node joins as an additional voter.
         if (successor is not null)
         {
             string when = Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";

@@ -47,7 +47,7 @@ internal sealed class CallService(
         {
             return Backups is null
                 ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
-                : Done(default);
+                : Done(Encoding.UTF8.GetBytes(Backups.RestoredFrom));
         }
 
         // This constant response reveals no data either.

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -37,6 +38,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     private string _reason = "The node has just started.";
     private bool _hasWarned;
     private long _began;
+    private (MemberKind Kind, string Backup) _own = (MemberKind.Voter, "");
 
     /// <summary>
     /// If set, receives the reasons that are normal while the other nodes start. Such a reason becomes a warning only
@@ -92,6 +94,19 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
 
     /// <summary>Set if this node has decided to bootstrap a cluster, and a waiting node has an older format.</summary>
     internal MixedCluster? MixedCluster { get; private set; }
+
+    /// <summary>The number of waiting nodes that will vote, if this node has decided to bootstrap; else zero.</summary>
+    internal int ExpectedVoters { get; private set; }
+
+    /// <summary>Sets what the peers learn about this node. Call before <see cref="WaitAsync"/>.</summary>
+    /// <param name="kind">The role in which the node would join.</param>
+    /// <param name="backup">The restored backup, or empty. A restore is a request to bootstrap.</param>
+    internal void Introduce(MemberKind kind, string backup)
+    {
+        _own = (kind, backup);
+        _shouldBootstrap = _isBootstrapping =
+            kind != MemberKind.Witness && (_shouldBootstrap || (backup.Length > 0 && kind == MemberKind.Voter));
+    }
 
     /// <summary>Waits indefinitely for a decision.</summary>
     /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
@@ -155,9 +170,18 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 : found[..configuredCount];
         if (known.Where(static each => each.IsJoinable).MinBy(static each => each.Trouble.Length) is { } member)
         {
+            if (_own.Backup.Length > 0)
+            {
+                log(
+                    $"{member.Address} runs a cluster that was restored from the same backup ({_own.Backup}). "
+                        + "This node discards its copy of the backup, and joins that cluster."
+                );
+            }
+
             return (member.Address, true);
         }
 
+        PeerProbeResult? restored = FindOtherBackup(found);
         WaitingReply[] rivals =
         [
             .. found
@@ -168,6 +192,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         bool hasAll = Array.TrueForAll(found, static each => each.Waiting is not null);
         string shortage =
             unresolved.Length > 0 ? unresolved
+            : restored is not null
+                ? $"{restored.Address} has restored a backup, so a voter with that backup must start the cluster."
             : hasAll ? DescribeShortage(found[..configuredCount])
             : "";
         if (wasBootstrapping && hasAll && shortage.Length == 0 && rivals.Length == 0 && HasProbedAll(addresses))
@@ -175,16 +201,39 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             HashSet<ulong> waiting = [InstanceId, .. found.Select(static each => each.Waiting!.Value.Life)];
             byte oldest = found.Select(static each => each.Format).Append(Format).Min();
             MixedCluster = oldest < Format ? new MixedCluster(waiting.Count, oldest) : null;
+            ExpectedVoters = waiting.Count(life =>
+                life == InstanceId || !Array.Exists(found, each => each.IsLearner && each.Waiting!.Value.Life == life)
+            );
             return (null, true);
         }
 
         lock (_gate)
         {
-            _isBootstrapping = _shouldBootstrap && !Array.Exists(rivals, IsBefore);
+            // A node with a backup never yields to one without, which may run a release that doesn't know about it.
+            _isBootstrapping =
+                _shouldBootstrap
+                && restored is null
+                && !Array.Exists(found, each =>
+                    each.Backup == _own.Backup && each.Waiting is { } reply && rivals.Contains(reply) && IsBefore(reply)
+                );
         }
 
         ReportReason(found, rivals, $"{warning} {shortage}".Trim());
         return null;
+    }
+
+    // Returns a waiting peer that has restored a backup, if this node has none.
+    private PeerProbeResult? FindOtherBackup(PeerProbeResult[] found)
+    {
+        PeerProbeResult? other = Array.Find(found, each =>
+            each is { Waiting: not null, Backup.Length: > 0 } && each.Backup != _own.Backup
+        );
+        return other is null || _own.Backup.Length == 0
+            ? other
+            : throw new IOException(
+                $"The peers have restored different backups: this node has one of {_own.Backup}, but {other.Address} "
+                    + $"has one of {other.Backup}. Empty the data directories that contain the wrong backup."
+            );
     }
 
     // The announcements exclude a second bootstrap only among nodes that probe each other. A DNS name may list only
@@ -246,6 +295,18 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 time,
                 cancellation
             );
+            if (_own.Backup.Length > 0 && !await HasSameBackupAsync(connection, cancellation))
+            {
+                return new PeerProbeResult(address)
+                {
+                    IsRejected = true,
+                    Trouble =
+                        $"This node has restored a backup, but {address} runs cluster {connection.Server.Cluster}. "
+                        + "To complete the restore, stop the nodes of that cluster and empty their data directories. "
+                        + "To join that cluster instead, empty this node's data directory.",
+                };
+            }
+
             CallReply reply = await connection.CallAsync(
                 CallMethod.Describe,
                 GraftNode.DefaultGroup,
@@ -274,6 +335,18 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 Trouble = $"Can't determine whether {address} belongs to a cluster: {failure.Message}",
             };
         }
+    }
+
+    private async Task<bool> HasSameBackupAsync(CallConnection member, CancellationToken cancellation)
+    {
+        CallReply reply = await member.CallAsync(
+            CallMethod.ProbeBackup,
+            GraftNode.DefaultGroup,
+            default,
+            ProbeTimeout,
+            cancellation
+        );
+        return reply.Status == ReplyStatus.Done && Encoding.UTF8.GetString(reply.Body.Span) == _own.Backup;
     }
 
     private async Task<PeerProbeResult> ProbeWaitingAsync(
@@ -315,9 +388,17 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 : check.Body.Span is [> UnreportedFormat and var reported, ..] ? reported
                 : UnreportedFormat;
 
+            ReadOnlyMemory<byte> details = check.Status == ReplyStatus.Done ? check.Body : default;
+
             // After any other status, such as Overloaded, the peer's release is still unknown.
             return isWaiting && (check.Status is ReplyStatus.Done or CallStatus.Failed)
-                ? new PeerProbeResult(address) { Waiting = waiting, Format = format }
+                ? new PeerProbeResult(address)
+                {
+                    Waiting = waiting,
+                    Format = format,
+                    IsLearner = details.Span is [_, 1, ..],
+                    Backup = details.Span is [_, _, .. var backup] ? Encoding.UTF8.GetString(backup) : "",
+                }
                 : new PeerProbeResult(address)
                 {
                     Trouble = $"{address} sent an invalid response to the bootstrap probe.",
@@ -333,7 +414,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                     : "";
             return new PeerProbeResult(address)
             {
-                IsJoinable = !refused.Refusal.IsPassing,
+                IsJoinable = !refused.Refusal.IsPassing && _own.Backup.Length == 0,
                 Trouble = $"{refused.Message}{advice}",
                 IsRejected = !refused.Refusal.IsPassing,
             };
@@ -375,7 +456,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             _hasWarned = progress is null;
         }
 
-        (progress ?? log)($"{WaitingCall.Refusal} {reason}");
+        (progress ?? log)(
+            $"{(_own.Backup.Length > 0 ? "This restored node waits for its peers." : WaitingCall.Refusal)} {reason}"
+        );
     }
 
     private static readonly Comparer<NodeAddress> ByText = Comparer<NodeAddress>.Create(
@@ -415,7 +498,13 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     {
         if (request.Method == CallMethod.CheckSwitch)
         {
-            return new(new CallReply(ReplyStatus.Done, new[] { Format }));
+            byte[] details =
+            [
+                Format,
+                (byte)(_own.Kind == MemberKind.Learner ? 1 : 0),
+                .. Encoding.UTF8.GetBytes(_own.Backup),
+            ];
+            return new(new CallReply(ReplyStatus.Done, details));
         }
 
         if (request.Method != CallMethod.Wait || !WaitingCall.TryRead(request.Body.Span, out WaitingCall call))

@@ -33,7 +33,10 @@ internal sealed class FirstStart(IDisk disk)
     /// </summary>
     internal void Refuse() => Write(Refused);
 
-    /// <summary>If the node has no data, waits for a cluster and writes the decision into the node's options.</summary>
+    /// <summary>
+    /// If the node has no data, or only a restored backup, waits for a cluster and writes the decision into the node's
+    /// options.
+    /// </summary>
     /// <param name="coordinator">Performs the wait.</param>
     /// <param name="node">
     /// The node's options, which list the nodes to join and whether bootstrapping is allowed.
@@ -50,7 +53,11 @@ internal sealed class FirstStart(IDisk disk)
         CancellationToken cancellation
     )
     {
-        if (!IsNew)
+        BackupRestorer.ThrowIfInterrupted(disk);
+        var restored = new RestoredDirectory(disk);
+        restored.ResumeDiscard();
+        string backup = restored.UnusedBackup;
+        if (!IsNew && !(backup.Length > 0 && node.HasSeeds))
         {
             Resume(node);
             return;
@@ -60,14 +67,27 @@ internal sealed class FirstStart(IDisk disk)
         {
             // A single node configured to bootstrap has no peers to check. Discard any decision that an earlier start
             // stored but never acted on.
+            FormationGate.Expect(disk, voters: 1);
             End();
             return;
         }
 
+        coordinator.Introduce(node.JoinAs, backup);
         NodeAddress? member = await coordinator.WaitAsync(cancellation);
+        if (restored.UnusedBackup != backup)
+        {
+            throw new IOException("The data directory changed while the node waited for its peers. Restart the node.");
+        }
+
+        FormationGate.Expect(disk, coordinator.ExpectedVoters);
         if (member is { } address)
         {
             await (beforeJoin?.Invoke(address, cancellation) ?? Task.CompletedTask);
+            if (backup.Length > 0)
+            {
+                restored.Discard();
+            }
+
             NodeAddress[] others = [.. node.Join.Where(each => each != address)];
             node.Join.Clear();
             node.Join.Add(address);
@@ -85,14 +105,7 @@ internal sealed class FirstStart(IDisk disk)
     /// <summary>
     /// Deletes the stored decision once the node is a member. From then on, the log records the membership.
     /// </summary>
-    internal void End()
-    {
-        if (disk.FileExists(File))
-        {
-            disk.Delete(File);
-            disk.FlushDirectory("");
-        }
-    }
+    internal void End() => disk.DeleteRootFile(File);
 
     private void Resume(NodeOptions node)
     {
@@ -117,12 +130,5 @@ internal sealed class FirstStart(IDisk disk)
 
     private string Read() => Encoding.UTF8.GetString(disk.ReadIfExists(File, BytesMax));
 
-    private void Write(string text)
-    {
-        const string New = $"{File}.new";
-        disk.CreateDirectory("");
-        disk.WriteNewFile(New, Encoding.UTF8.GetBytes(text));
-        disk.Rename(New, File);
-        disk.FlushDirectory("");
-    }
+    private void Write(string text) => disk.ReplaceRootFile(File, Encoding.UTF8.GetBytes(text));
 }

@@ -184,6 +184,9 @@ public sealed partial class GraftNode
     {
         // A restore may also have started during the wait for the peers, when the directory is empty and unlocked.
         BackupRestorer.ThrowIfInterrupted(seams.Disk);
+        var restored = new RestoredDirectory(seams.Disk);
+        restored.ResumeDiscard();
+        bool isRestored = restored.UnusedBackup.Length > 0;
         var random = new SeededRandom(seams.Seed);
         bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
         NodeIdentity? newIdentity = isNewNode
@@ -227,8 +230,23 @@ public sealed partial class GraftNode
             string? defaultName = options.UsesDefaultName
                 ? DefaultName.Resolve(seams.Disk, runtime.Identity.Node, assign: isNewNode && options.Name is null)
                 : null;
-            node = new GraftNode(runtime, network, options, seams, defaultName);
-            await node.RunAsync(machines, isNewNode, cancellation);
+            if (options is { ForceNew: true, HasSeeds: false })
+            {
+                FormationGate.Expect(seams.Disk, voters: 1);
+            }
+
+            if (options.Found && (isNewNode || isRestored))
+            {
+                ListedNodes.Await(seams.Disk, options);
+            }
+
+            node = new GraftNode(runtime, network, options, seams, defaultName, isNewNode);
+            await node.RunAsync(machines, isNewNode, restored.Backup, cancellation);
+            if (options.Peers.Count > 0)
+            {
+                await node._maintenance.Startup.WaitForFormationAsync(cancellation);
+            }
+
             return node;
         }
         catch

@@ -58,7 +58,8 @@ public sealed partial class GraftNode : IAsyncDisposable
         NodeNetwork network,
         NodeOptions options,
         NodeSeams seams,
-        string? defaultName
+        string? defaultName,
+        bool isNewNode
     )
     {
         (_runtime, _network, _options, _transport) = (runtime, network, options, seams.Network);
@@ -77,10 +78,15 @@ public sealed partial class GraftNode : IAsyncDisposable
         {
             OnNotification = seams.Told,
             OwnName = () => Name,
-            Supplement = _priorities.Describe,
+            Supplement = vitals => _maintenance!.Startup.Describe(_priorities.Describe(vitals)),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
-        var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping);
+        var predecessors = new Predecessors(runtime, seams.Disk, options);
+        var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping)
+        {
+            Predecessors = predecessors,
+        };
+        var formation = new FormationGate(seams.Disk);
         _removals = new NodeRemovals(runtime, seams.Disk);
         (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
@@ -96,7 +102,13 @@ public sealed partial class GraftNode : IAsyncDisposable
             _priorities,
             options,
             stopping
-        );
+        )
+        {
+            Startup = new(runtime, network.Endpoint, options, formation, predecessors, Handle, isNewNode, stopping)
+            {
+                Listed = new ListedNodes(seams.Disk, options),
+            },
+        };
         _leaving = new Leaving(runtime, _leaderRequests);
         runtime.Meters.PriorityOf = _priorities.StateOf;
         runtime.Meters.CertificateTime = () =>
@@ -111,6 +123,9 @@ public sealed partial class GraftNode : IAsyncDisposable
         _options.DependentGroup is { } id && _runtime.Find(id) is { } group ? Handle(group) : null;
 
     internal NodeNetwork NodeNetwork => _network;
+
+    /// <inheritdoc cref="NodeStatus.StartupPending"/>
+    internal string? StartupPending => _maintenance.Startup.Readiness.Pending;
 
     /// <inheritdoc cref="NodeAddresses.Name"/>
     internal string? Name => _addresses.Name;
@@ -225,6 +240,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             Address = _options.Advertised ?? Address,
             Failure = Failed.IsCompleted ? await Failed : null,
             Groups = groups.ToImmutable(),
+            StartupPending = StartupPending,
         };
     }
 
@@ -446,7 +462,12 @@ public sealed partial class GraftNode : IAsyncDisposable
     // the node's scheduling context.
     private void CancelWork() => _stopping.Cancel();
 
-    private async Task RunAsync(Func<GroupId, IStateMachine?> machines, bool isNewNode, CancellationToken cancellation)
+    private async Task RunAsync(
+        Func<GroupId, IStateMachine?> machines,
+        bool isNewNode,
+        string restoredFrom,
+        CancellationToken cancellation
+    )
     {
         var settings = new GroupSettings
         {
@@ -456,6 +477,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             TrailingEntries = _options.TrailingEntries,
             CompareInterval = _options.CompareInterval,
             ClockBound = _options.ClockBound,
+            Formation = _maintenance.Startup.Formation is { IsForming: true } formation ? formation : null,
             OutageTimeout = _options.OutagePatience,
             Successors = _options.DependentGroup is { } dependent ? new SuccessorRanks(dependent) : null,
         };
@@ -487,7 +509,9 @@ public sealed partial class GraftNode : IAsyncDisposable
                 RelayVitals = _reports.RelayAsync,
                 Router = _router,
                 ManagesGroups = _managesGroups,
-                Backups = _options.HasDatabaseBackup ? null : new BackupService(_runtime, _stopping.Token),
+                Backups = _options.HasDatabaseBackup
+                    ? null
+                    : new BackupService(_runtime, _stopping.Token) { RestoredFrom = restoredFrom },
             },
             cancellation
         );

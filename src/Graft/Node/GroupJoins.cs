@@ -47,6 +47,8 @@ internal sealed class GroupJoins
         (_options, _transport, _handle, _stopping) = (options, transport, handle, stopping);
     }
 
+    internal required Predecessors Predecessors { private get; init; }
+
     private NodeId Self => _runtime.Identity.Node;
 
     /// <summary>
@@ -246,6 +248,7 @@ internal sealed class GroupJoins
         return new Joining(_network.Endpoint, _transport, caller, _options, Self, _runtime.Clock)
         {
             Pause = pause,
+            Predecessors = Predecessors,
             Deleted = _runtime.OnDeletionReported,
         };
     }

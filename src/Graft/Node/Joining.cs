@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Graft;
@@ -30,6 +31,8 @@ internal sealed partial class Joining(
 
     /// <summary>The delay between two attempts.</summary>
     internal required TimeSpan Pause { private get; init; }
+
+    internal required Predecessors Predecessors { private get; init; }
 
     /// <summary>
     /// Asks the seed nodes for their cluster ID, retrying until one responds, because nodes that are started together
@@ -217,7 +220,8 @@ internal sealed partial class Joining(
             && !members.IsJoint
             && (
                 me.Role == _priorRole
-                || me.Role == (options.JoinAs == MemberKind.Learner ? MemberRole.Learner : MemberRole.Voter)
+                || me.Role == MemberRole.Voter
+                || (me.Role == MemberRole.Learner && options.JoinAs == MemberKind.Learner)
             );
     }
 
@@ -238,7 +242,8 @@ internal sealed partial class Joining(
 
         if (info.Membership.Find(self) is { } me)
         {
-            _priorRole = !info.IsChanging && me.Role is MemberRole.Learner or MemberRole.Voter ? me.Role : null;
+            bool isFinal = !info.IsChanging && !Predecessors.IsReplacing;
+            _priorRole = isFinal && me.Role is MemberRole.Learner or MemberRole.Voter ? me.Role : null;
 
             // An uncommitted configuration may be replaced by one without this node, which must then ask again.
             return (
@@ -264,12 +269,12 @@ internal sealed partial class Joining(
             return (false, $"{group} has no leader, or the leader's address is unknown.");
         }
 
-        MembershipChange change = options.JoinAs switch
+        (MembershipChange? change, progress) = await PlanAsync(group, leader, address, cancellation);
+        if (change is null)
         {
-            MemberKind.Learner => MembershipChange.None.AddLearner(self),
-            MemberKind.Witness => MembershipChange.None.AddWitness(self),
-            _ => MembershipChange.None.Add(self),
-        };
+            return (false, progress);
+        }
+
         byte[] add = new MembersRequest(change, info.MembershipIndex) { Addresses = [(self, address)] }.Encode();
         try
         {
@@ -295,6 +300,43 @@ internal sealed partial class Joining(
         }
 
         return (true, "The node is a member and is catching up.");
+    }
+
+    // Returns the change that adds this node, or the reason to wait.
+    private async Task<(MembershipChange? Change, string Progress)> PlanAsync(
+        GroupId group,
+        NodeId leader,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
+    {
+        // A node that is still applying its log may lack the address of a predecessor.
+        if (
+            await endpoint.TryDescribeAsync(leader, group, cancellation) is not { } info
+            || info.Applied < info.MembershipIndex
+        )
+        {
+            return (null, $"{leader}, the leader of {group}, doesn't respond or has not applied the membership yet.");
+        }
+
+        try
+        {
+            Predecessors.Detect(group, info, address);
+            MembershipChange? change = (options.JoinAs, Predecessors.AreIn(info.Membership)) switch
+            {
+                (MemberKind.Voter, false) => MembershipChange.None.Add(self),
+                (MemberKind.Witness, false) => MembershipChange.None.AddWitness(self),
+                (MemberKind.Witness, true) => await endpoint.TryListAsync(leader, group, cancellation) is { } view
+                    ? Predecessors.NextChange(view)
+                    : null,
+                _ => MembershipChange.None.AddLearner(self),
+            };
+            return (change, "The former member at this node's address may still be running.");
+        }
+        catch (DiskException failure)
+        {
+            return (null, failure.Message);
+        }
     }
 
     // Logs rejections that persist until the membership or the set of reachable members changes. Otherwise the join

@@ -30,15 +30,20 @@ internal sealed class NodeMaintenance(
     private Task _settling = Task.CompletedTask;
     private Task _confirming = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
+    private Task _starting = Task.CompletedTask;
+
+    internal required StartupSteps Startup { get; init; }
 
     /// <summary>
     /// Starts determining which groups a corrupt log may have contained, and whether the restored groups still exist.
+    /// Also starts the <see cref="Startup"/> steps, on which a join may depend.
     /// </summary>
     /// <param name="unconfirmed">The result of <see cref="NodeRuntime.HoldRestoredGroups"/>.</param>
     internal void SettleGroups(GroupActor[] unconfirmed)
     {
         _settling = runtime.RunUntilStopAsync(() => runtime.SettleGroupsAsync(QueryGroupsAsync, stopping));
         _confirming = runtime.RunUntilStopAsync(() => runtime.ConfirmGroupsAsync(unconfirmed, stopping));
+        _starting = runtime.RunUntilStopAsync(() => Startup.RunAsync(QueryGroupsAsync));
     }
 
     /// <summary>Starts the remaining maintenance once the node is up.</summary>
@@ -50,6 +55,7 @@ internal sealed class NodeMaintenance(
     {
         await _settling;
         await _confirming;
+        await _starting;
         await _watching;
     }
 

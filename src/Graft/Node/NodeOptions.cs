@@ -116,6 +116,12 @@ public sealed class NodeOptions
     /// </remarks>
     public int BootstrapExpect { get; set; }
 
+    /// <summary>The number of nodes that <see cref="Peers"/> stands for.</summary>
+    internal int ExpectedPeers => BootstrapExpect > 0 ? BootstrapExpect : Peers.Count;
+
+    /// <summary>The number of nodes in a server's peer list, including this one.</summary>
+    internal int ListedServers { get; set; }
+
     /// <summary>Whether the node has addresses at which to look for the cluster.</summary>
     internal bool HasSeeds => Join.Count > 0 || Peers.Count > 0;
 

@@ -8,7 +8,7 @@ namespace Graft;
 internal sealed class PeerDiscovery(NodeOptions options, INetwork network)
 {
     /// <summary>The number of nodes that must be waiting before one of them bootstraps a cluster.</summary>
-    internal int Expected => options.BootstrapExpect > 0 ? options.BootstrapExpect : options.Peers.Count;
+    internal int Expected => options.ExpectedPeers;
 
     /// <summary>Returns the peers' current addresses.</summary>
     /// <returns>The addresses, and the errors of the names that could not be resolved, or an empty string.</returns>

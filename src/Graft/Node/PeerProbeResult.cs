@@ -22,6 +22,12 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// <summary>The <see cref="BootstrapCoordinator.Format"/> of a peer that has no data.</summary>
     internal byte Format { get; init; }
 
+    /// <summary>Whether a waiting peer will join as a learner.</summary>
+    internal bool IsLearner { get; init; }
+
+    /// <summary>The backup that the peer or its cluster was restored from, or empty.</summary>
+    internal string Backup { get; init; } = "";
+
     /// <summary>The peer's cluster, or zero if unknown.</summary>
     internal ClusterId Cluster { get; init; }
 

@@ -32,6 +32,9 @@ internal sealed partial class NodeRuntime
         }
     }
 
+    /// <summary>Makes <see cref="FindUnjoined"/> return a group that this node's state doesn't list.</summary>
+    internal void RequestJoin(GroupId id) => _catalog.RecordOlder(id);
+
     /// <summary>
     /// Finds or creates a group. A group that this node doesn't know yet starts empty and catches up from the leader.
     /// </summary>
@@ -137,6 +140,7 @@ internal sealed partial class NodeRuntime
             ElectionTimeout = setup.ElectionTimeout,
             EntryBytesMax = EntryBytesMax,
             SoleVoterDelayMax = TimeSpan.FromSeconds(1),
+            VotersMin = setup.Settings.Formation is { } formation ? () => formation.VotersMin : null,
             RestAfter = setup.ElectionTimeout * 4,
         };
         RestoreRequest? restore =

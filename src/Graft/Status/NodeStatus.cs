@@ -27,8 +27,18 @@ public sealed record NodeStatus
     /// <summary>Gets the status of each of the node's groups, ordered by ID.</summary>
     public required ImmutableArray<GroupStatus> Groups { get; init; }
 
-    /// <summary>Gets whether the node can serve all of its groups (<see cref="GroupStatus.IsReady"/>).</summary>
-    public bool IsReady => Failure is null && !Groups.IsEmpty && Groups.All(static group => group.IsReady);
+    /// <summary>
+    /// Gets the reason that the node has not become ready since it started. Null once the node has had its intended
+    /// role and has caught up in every group, and from then on until the node stops. The wording may change.
+    /// </summary>
+    public string? StartupPending { get; init; }
+
+    /// <summary>
+    /// Gets whether the node has completed its startup (<see cref="StartupPending"/>) and can serve all of its groups
+    /// (<see cref="GroupStatus.IsReady"/>).
+    /// </summary>
+    public bool IsReady =>
+        Failure is null && StartupPending is null && !Groups.IsEmpty && Groups.All(static group => group.IsReady);
 
     /// <summary>
     /// Returns a human-readable description with one line per group: any problems and their remedies, most urgent
@@ -37,6 +47,7 @@ public sealed record NodeStatus
     public string Explain()
     {
         IEnumerable<string> groups = Groups.Select(static group => $"{group.Group}: {group.Explain()}");
+        groups = StartupPending is { } pending ? groups.Append(pending) : groups;
         return string.Join(
             Environment.NewLine,
             Failure is { } failure ? groups.Prepend(StatusExplanation.Of(Node, failure)) : groups

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Graft.Consensus;
+using Graft.Storage;
 
 namespace Graft.Chaos;
 
@@ -119,12 +120,12 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
 
     private async Task ReplaceAsync(Machine machine, CancellationToken cancellation)
     {
+        NodeId? lost = LogTools.Describe(new FileDisk(machine.Data)).Node;
         Empty(machine.Data);
         machine.Start();
 
-        // Do as an operator would: graft status prints the removal command, without a 'when' clause once the new node
-        // votes.
-        bool isTried = false;
+        // The new node replaces the lost member. Up to release 0.3.0, an operator must run the removal command that
+        // graft status prints.
         Note(
             await ClusterCommands.InsistAsync(
                 async () =>
@@ -132,12 +133,17 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                     (_, string status) = await _commands.TypeAsync(cancellation, "status");
                     if (RemoveCommand().Match(status) is not { Success: true } command)
                     {
-                        return isTried
+                        (int listed, string members) = await _commands.TypeAsync(
+                            cancellation,
+                            "member",
+                            "list",
+                            "--json"
+                        );
+                        return listed == 0 && !members.Contains($"\"{lost}\"", StringComparison.Ordinal)
                             ? null
                             : $"machine {machine.Number} lost its disk and hasn't been replaced: {status}";
                     }
 
-                    isTried = true;
                     (int code, string output) = await _commands.TypeAsync(
                         cancellation,
                         "member",
@@ -148,7 +154,7 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
                     return code == 0 ? null : output;
                 },
                 cancellation
-            )
+            ) ?? await _commands.WaitUntilUpAsync(cancellation)
         );
     }
 

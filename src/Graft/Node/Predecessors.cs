@@ -1,0 +1,164 @@
+using System.Buffers.Binary;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Storage;
+
+namespace Graft;
+
+/// <summary>
+/// Tracks the members that had this node's address before the node started with an empty disk, and chooses the
+/// membership changes that replace them (docs/internals/node.md, R12). Thread-safe.
+/// </summary>
+/// <remarks>
+/// The IDs are stored until the replacement is complete. A restarted node can't look them up again, because it may have
+/// been given the former address of a member that is only restarting.
+/// </remarks>
+internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions options)
+{
+    private const string File = "predecessors";
+
+    // In election timeouts: how long a member must be silent to count as lost, and how long after this node's start a
+    // response proves that the member is another process.
+    private const int SilenceMin = 2;
+    private const int OverlapMin = 10;
+
+    private readonly Lock _gate = new();
+    private readonly Instant _startedAt = runtime.Clock.Now;
+
+    // Null unless a replacement is in progress. Empty if all suspected members have turned out to be alive.
+    private volatile NodeId[]? _nodes = disk.FileExists(File) ? Read(disk) : null;
+    private bool _isOver;
+
+    internal bool IsReplacing => _nodes is not null;
+
+    private NodeId Self => runtime.Identity.Node;
+
+    /// <summary>Records the members at this node's address, in a group that the node is about to join.</summary>
+    /// <exception cref="DiskException">The IDs could not be stored.</exception>
+    internal void Detect(GroupId group, GroupInfo info, NodeAddress own)
+    {
+        // Another group may have an outdated address for a member of the cluster.
+        Membership cluster =
+            group == GraftNode.DefaultGroup ? Membership.Empty : runtime.Find(GraftNode.DefaultGroup)!.View.Membership;
+        foreach ((NodeId node, string text) in info.Addresses)
+        {
+            if (
+                node != Self
+                && !cluster.Contains(node)
+                && info.Membership.Find(node) is { } member
+                && (member.IsWitness || options.JoinAs != MemberKind.Witness)
+                && NodeAddress.TryParse(text, out NodeAddress address, out _)
+                && address == own
+                && Update(node, isPredecessor: true)
+            )
+            {
+                runtime.Events?.Noted(
+                    group,
+                    $"This node is new, and has the address of an existing member ({node}). It replaces that member, "
+                        + "unless the member responds."
+                );
+            }
+        }
+    }
+
+    /// <summary>Whether a predecessor is one of the given members.</summary>
+    internal bool AreIn(Membership members) => Array.Exists(_nodes ?? [], members.Contains);
+
+    /// <summary>Whether a group of which this node is a member needs a further change.</summary>
+    internal bool IsPendingIn(Membership members) => AreIn(members) || AwaitsPromotion(members);
+
+    /// <summary>Returns the next change to a group, or null if the node must wait.</summary>
+    /// <param name="view">The members, as the leader sees them.</param>
+    /// <exception cref="DiskException">The IDs could not be stored.</exception>
+    internal MembershipChange? NextChange(MembersView view)
+    {
+        foreach (MemberView member in ListIn(view).Where(member => IsAlive(view, member)))
+        {
+            Update(member.Node, isPredecessor: false);
+        }
+
+        MemberView[] lost = ListIn(view);
+        MembershipChange removal = lost.Aggregate(MembershipChange.None, static (all, each) => all.Remove(each.Node));
+        if (view.IsChanging || Array.Exists(lost, each => each.SilentFor <= options.ElectionTimeout * SilenceMin))
+        {
+            return null;
+        }
+
+        // A witness can't wait beside its predecessor, because witnesses must remain a minority.
+        if (view.Find(Self) is not { } own)
+        {
+            return options.JoinAs == MemberKind.Witness ? removal.AddWitness(Self) : null;
+        }
+
+        // One change transfers the vote, so that the number of voters never differs.
+        bool takesVote = AwaitsPromotion(view.Membership) || Array.Exists(lost, static each => each.Member.IsVoter);
+        if (takesVote && !own.Member.IsVoter && !(Planted.PredecessorRemovedEarly && lost.Length > 0))
+        {
+            return own.Phase == CatchUpPhase.CaughtUp ? removal.Promote(Self) : null;
+        }
+
+        return lost.Length > 0 ? removal : null;
+    }
+
+    /// <summary>Ends the replacement. Call once no group needs a change.</summary>
+    /// <exception cref="DiskException">The file could not be deleted.</exception>
+    internal void End()
+    {
+        lock (_gate)
+        {
+            if (IsReplacing)
+            {
+                disk.DeleteRootFile(File);
+            }
+
+            (_nodes, _isOver) = (null, true);
+        }
+    }
+
+    // The node joined as a learner only because of a predecessor, which may have been removed or found alive since.
+    private bool AwaitsPromotion(Membership members) =>
+        IsReplacing && options.JoinAs == MemberKind.Voter && members.Find(Self) is { Role: MemberRole.Learner };
+
+    private MemberView[] ListIn(MembersView view) => [.. (_nodes ?? []).Select(view.Find).OfType<MemberView>()];
+
+    // A member that has stored a configuration with this node has run after this node's ID was generated.
+    private bool IsAlive(MembersView view, MemberView member) =>
+        view.Membership.Contains(Self)
+            ? member.Match >= view.Index
+            : view.IsUp(member) && runtime.Clock.Now - _startedAt > options.ElectionTimeout * OverlapMin;
+
+    private bool Update(NodeId node, bool isPredecessor)
+    {
+        lock (_gate)
+        {
+            NodeId[] nodes = _nodes ?? [];
+            if (_isOver || nodes.Contains(node) == isPredecessor)
+            {
+                return false;
+            }
+
+            nodes = isPredecessor ? [.. nodes, node] : Array.FindAll(nodes, each => each != node);
+            byte[] content = new byte[nodes.Length * sizeof(ulong)];
+            for (int i = 0; i < nodes.Length; i++)
+            {
+                BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(i * sizeof(ulong)), nodes[i].Value);
+            }
+
+            disk.ReplaceRootFile(File, content);
+            _nodes = nodes;
+            return true;
+        }
+    }
+
+    private static NodeId[] Read(IDisk disk)
+    {
+        ReadOnlySpan<byte> content = disk.ReadIfExists(File, Membership.MembersMax * sizeof(ulong));
+        var nodes = new NodeId[content.Length / sizeof(ulong)];
+        for (int i = 0; i < nodes.Length; i++)
+        {
+            nodes[i] = new NodeId(BinaryPrimitives.ReadUInt64LittleEndian(content[(i * sizeof(ulong))..]));
+        }
+
+        return nodes;
+    }
+}

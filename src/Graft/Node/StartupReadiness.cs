@@ -1,0 +1,201 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>
+/// Decides when a starting node becomes ready: it has its intended role, and has caught up, in every group. From then
+/// on, the cluster can spare another node. Thread-safe.
+/// </summary>
+/// <remarks><see cref="StartupSteps"/> supplies the facts that only other nodes know.</remarks>
+internal sealed class StartupReadiness(
+    NodeRuntime runtime,
+    NodeOptions options,
+    FormationGate formation,
+    Predecessors predecessors,
+    bool isNewNode
+)
+{
+    private readonly Lock _gate = new();
+
+    // The index that each group must apply. A later leader may replace that entry, so a goal is valid for one term.
+    private readonly SortedDictionary<GroupId, (Term Term, LogIndex Index)> _goals = [];
+    private readonly SortedSet<GroupId> _caughtUp = [];
+    private readonly SortedSet<GroupId> _unhosted = [];
+    private volatile GroupId[]? _witnessed;
+    private volatile string? _surplus = "The node is checking that all voters respond.";
+    private volatile bool _isReady;
+
+    /// <inheritdoc cref="NodeStatus.StartupPending"/>
+    internal string? Pending
+    {
+        get
+        {
+            string? reason = _isReady ? null : Evaluate();
+            if (reason is null)
+            {
+                _isReady = true;
+            }
+
+            return reason;
+        }
+    }
+
+    /// <summary>Whether this node is a witness that must ask a member which groups to join.</summary>
+    internal bool NeedsGroupList =>
+        _witnessed is null && Default is { IsWitness: true } && (options.Peers.Count > 0 || predecessors.IsReplacing);
+
+    /// <summary>
+    /// Whether this node has joined a cluster that already had all of its peers. The node may then have returned at
+    /// another address, where it can't identify its predecessor.
+    /// </summary>
+    internal bool NeedsVoterCheck =>
+        isNewNode
+        && _surplus is not null
+        && options.Peers.Count > 0
+        && Default?.Membership is { } members
+        && members.IsVoter(Self)
+        && members.Members.Length > options.ExpectedPeers;
+
+    private NodeId Self => runtime.Identity.Node;
+
+    private GroupView? Default => runtime.Find(GraftNode.DefaultGroup)?.View;
+
+    /// <summary>Returns the groups that this node should be a member of, starting with the default group.</summary>
+    /// <remarks>The others are listed lazily, so that the list is as new as the caller's view of that group.</remarks>
+    internal IEnumerable<GroupId> ListGroups()
+    {
+        yield return GraftNode.DefaultGroup;
+        foreach (GroupId id in runtime.ListKnownGroups().Union(options.Groups).Union(_witnessed ?? []))
+        {
+            if (id != GraftNode.DefaultGroup && !runtime.IsDeleted(id) && !IsUnhosted(id))
+            {
+                yield return id;
+            }
+        }
+    }
+
+    /// <summary>Whether the group's leader must be asked how far its log extends.</summary>
+    internal bool NeedsGoal(GroupActor group)
+    {
+        lock (_gate)
+        {
+            return !_caughtUp.Contains(group.Id) && FindGoal(group) is null;
+        }
+    }
+
+    internal void RecordLeaderView(GroupId group, MembersView view)
+    {
+        bool hasRole =
+            view.Find(Self) is { Member.Role: not MemberRole.Joining } && !predecessors.IsPendingIn(view.Membership);
+        lock (_gate)
+        {
+            if (hasRole && _goals.GetValueOrDefault(group).Term < view.Term && !IsWitnessStandingIn(view))
+            {
+                _goals[group] = (view.Term, view.Last);
+            }
+        }
+
+        if (group == GraftNode.DefaultGroup && view.Membership.IsVoter(Self) && !view.IsChanging)
+        {
+            _surplus = view.Members.FirstOrDefault(each => each.Member.IsVoter && each.Match < view.Index) is { } silent
+                ? $"The cluster has more members than the {options.ExpectedPeers} peers, and {silent.Node} at "
+                    + $"{silent.Address} has not responded since this node joined. Start that member, or remove it if "
+                    + $"it is lost: graft member remove {silent.Node}"
+                : null;
+        }
+    }
+
+    /// <summary>Records that the application has no state machine for a group.</summary>
+    internal void RecordUnhosted(GroupId group)
+    {
+        lock (_gate)
+        {
+            _unhosted.Add(group);
+        }
+    }
+
+    internal void RecordWitnessed(GroupId[] groups) => _witnessed = groups;
+
+    // While a witness stands in for this node, the newest entries have too few copies for another node to be spared.
+    private bool IsWitnessStandingIn(MembersView view)
+    {
+        LogIndex witnessed = view.Members.Max(static each => each.Member.IsWitness ? each.Match : LogIndex.Zero);
+        return view.Find(Self) is { Member.IsVoter: true } own
+            && own.Match < witnessed
+            && view.Members.Count(each => each.Member is { IsVoter: true, IsWitness: false } && each.Match >= witnessed)
+                <= view.Membership.Quorum.Incoming.Tolerance;
+    }
+
+    private bool IsUnhosted(GroupId group)
+    {
+        lock (_gate)
+        {
+            return _unhosted.Contains(group);
+        }
+    }
+
+    private string? Evaluate() =>
+        Default is null
+            ? null
+            : ListGroups()
+                .Take(Planted.ReadyAfterDefaultGroup ? 1 : int.MaxValue)
+                .Select(Evaluate)
+                .FirstOrDefault(static reason => reason is not null)
+                ?? (
+                    NeedsGroupList ? "The node is asking the other members for the list of groups."
+                    : NeedsVoterCheck ? _surplus
+                    : null
+                );
+
+    private string? Evaluate(GroupId id)
+    {
+        if (runtime.Find(id) is not { View: { Membership: var members } view } group)
+        {
+            return $"The node has not joined {id} yet.";
+        }
+
+        bool mustVote = id == options.DependentGroup && Default!.Membership.IsVoter(Self);
+        return view.Removed is not null ? null
+            : members.Find(Self) is not { } own ? $"The node has not joined {id} yet."
+            : !formation.Admits(members) ? formation.Explain(id)
+            : predecessors.IsPendingIn(members) ? $"The node is replacing the former member at its address in {id}."
+            : own.Role == MemberRole.Joining || (mustVote && !own.IsVoter) ? $"The node is not a voter of {id} yet."
+            : !HasCaughtUp(group) || members.IsJoint || view.Applied < view.MembershipIndex
+                ? $"The node has not caught up in {id} since it started."
+            : null;
+    }
+
+    private bool HasCaughtUp(GroupActor group)
+    {
+        lock (_gate)
+        {
+            if (FindGoal(group) is { } goal && group.View.Applied >= goal && group.HasReplayed)
+            {
+                _caughtUp.Add(group.Id);
+            }
+
+            return _caughtUp.Contains(group.Id);
+        }
+    }
+
+    private LogIndex? FindGoal(GroupActor group)
+    {
+        // Every configuration that contains a new node was appended after the node's start.
+        GroupView view = group.View;
+        if (isNewNode && !Array.Exists(view.Membership.Members.ToArray(), static each => each.IsWitness))
+        {
+            return view.MembershipIndex;
+        }
+
+        // A leader has every committed entry, and only needs to replay its log.
+        if (group.IsLeader && _goals.GetValueOrDefault(group.Id).Term < view.Term)
+        {
+            _goals[group.Id] = (view.Term, view.MembershipIndex);
+        }
+
+        return _goals.TryGetValue(group.Id, out (Term Term, LogIndex Index) goal) && goal.Term >= view.Term
+            ? goal.Index
+            : null;
+    }
+}

@@ -1,0 +1,43 @@
+using Graft.Tests;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Status reports a new cluster that lacks some of its listed nodes.</summary>
+public sealed class FormingStatusTests
+{
+    [Fact]
+    public void Status_fails_without_a_majority_of_the_peers_and_warns_until_all_have_joined() =>
+        MemoryCluster.Play(async world =>
+        {
+            string[] names = ["a", "b", "c"];
+            world.Configure = (_, options) =>
+            {
+                options.Found = false;
+                Array.ForEach(names, name => options.Peers.Add(MemoryCluster.At(name)));
+            };
+            world.Around = static (name, machine) => name == "a" ? machine : throw new IOException("Crashed.");
+            Task<GraftNode>[] starts = [.. names.Select(name => world.StartAsync(name))];
+
+            string alone = await ReadStatusAsync(world, checkCode: 8);
+            world.Around = static (_, machine) => machine;
+            await world.StartAsync("b");
+            await starts[0];
+            string two = await ReadStatusAsync(world, checkCode: 0);
+            GraftNode third = await world.StartAsync("c");
+            string all = await ReadStatusAsync(world, checkCode: 0);
+            await third.LeaveAsync(TimeSpan.FromSeconds(10));
+            string shrunk = await ReadStatusAsync(world, checkCode: 0);
+
+            Assert.Contains("accepts no writes until 2 nodes are voters", alone, StringComparison.Ordinal);
+            Assert.Contains("only 2 of the 3 nodes", two, StringComparison.Ordinal);
+            Assert.DoesNotContain("of the 3 nodes", all + shrunk, StringComparison.Ordinal);
+        });
+
+    private static async Task<string> ReadStatusAsync(MemoryCluster world, int checkCode)
+    {
+        await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+        await world.NewTerminal().ExpectAsync(checkCode, "status", "--check", "-c", "a:4001");
+        TestTerminal status = await world.NewTerminal().ExpectAsync(0, "status", "-c", "a:4001");
+        return status.Out;
+    }
+}

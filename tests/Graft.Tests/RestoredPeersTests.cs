@@ -1,0 +1,92 @@
+using Graft.Storage;
+using static Graft.Tests.PeersTests;
+
+namespace Graft.Tests;
+
+/// <summary>A restore yields one cluster, however many peers restore.</summary>
+public sealed class RestoredPeersTests
+{
+    private static readonly string[] Three = ["a", "b", "c"];
+
+    [Theory]
+    [InlineData("a,b,c")]
+    [InlineData("b,c")]
+    public void Peers_that_restore_the_same_backup_form_one_cluster(string restoring) =>
+        MemoryCluster.Play(async world =>
+        {
+            byte[] backup = await BackUpAsync(await world.StartAsync("old"));
+            Array.ForEach(restoring.Split(','), name => Restore(world, name, backup));
+            UsePeers(world, Three);
+
+            Task<GraftNode[]> early = StartAllAsync(world, "b", "c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            Assert.Single(world.Nodes);
+            GraftNode[] nodes = [await world.StartAsync("a"), .. await early];
+
+            Assert.Single(nodes.Select(static node => node.Cluster).Distinct());
+            Assert.Equal("2:new", await MemoryCluster.WriteAsync(nodes[2], "new"));
+
+            // Startup code that restores whenever the directory is empty does so after a disk loss too.
+            await world.StopAsync("b");
+            Restore(world, "b", backup);
+            Assert.Equal("saved,new", await MemoryCluster.ReadAsync(await world.StartAsync("b")));
+        });
+
+    [Fact]
+    public void Different_backups_are_refused() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode old = await world.StartAsync("old");
+            Restore(world, "a", await BackUpAsync(old));
+            Restore(world, "b", await BackUpAsync(old));
+            UsePeers(world, "a", "b");
+            Task<GraftNode> first = world.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(3));
+
+            IOException refused = await Assert.ThrowsAsync<IOException>(() => world.StartAsync("b"));
+
+            Assert.Contains("different backups", refused.Message, StringComparison.Ordinal);
+            world.Disks["b"] = new MemoryDisk();
+            await world.StartAsync("b");
+            Assert.Equal("saved", await MemoryCluster.ReadAsync(await first));
+        });
+
+    [Fact]
+    public void A_restored_node_waits_while_its_peers_run_the_old_cluster() =>
+        MemoryCluster.Play(async world =>
+        {
+            UsePeers(world, Three);
+            GraftNode old = (await StartAllAsync(world, Three))[0];
+            byte[] backup = await BackUpAsync(old);
+            await MemoryCluster.WriteAsync(old, "undone");
+            await world.StopAsync("c");
+            Restore(world, "c", backup);
+
+            Task<GraftNode> restored = world.StartAsync("c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            Assert.False(restored.IsCompleted);
+            await world.StopAsync("a");
+            await world.StopAsync("b");
+            (world.Disks["a"], world.Disks["b"]) = (new MemoryDisk(), new MemoryDisk());
+            await StartAllAsync(world, "a", "b");
+
+            Assert.Equal("saved", await MemoryCluster.ReadAsync(await restored));
+        });
+
+    private static async Task<byte[]> BackUpAsync(GraftNode node)
+    {
+        await MemoryCluster.WriteAsync(node, "saved");
+        using var backup = new MemoryStream();
+        await node.BackupAsync(backup, allowStale: false, CancellationToken.None);
+        return backup.ToArray();
+    }
+
+    private static void Restore(MemoryCluster world, string name, byte[] backup)
+    {
+        using var stream = new MemoryStream(backup);
+        BackupInfo info = GraftBackup.Verify(stream);
+        stream.Position = 0;
+        ulong seed = name[0] + (ulong)world.World.Time.Elapsed.Ticks;
+        BackupRestorer.Restore(stream, info, world.Disks[name] = new MemoryDisk(), seed, segmentBytes: 1 << 20);
+    }
+}

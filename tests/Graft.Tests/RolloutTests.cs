@@ -1,0 +1,194 @@
+using Graft.Consensus;
+using Graft.Storage;
+using static Graft.Tests.PeersTests;
+
+namespace Graft.Tests;
+
+/// <summary>A tool that watches only readiness can start, restart and wipe nodes.</summary>
+public sealed class RolloutTests
+{
+    private static readonly string[] Three = ["a", "b", "c"];
+    private static readonly GroupId Second = new(2);
+
+    [Fact]
+    public void A_new_cluster_accepts_no_write_until_a_majority_of_its_peers_are_voters() =>
+        MemoryCluster.Play(async world =>
+        {
+            string[] five = [.. Three, "d", "e"];
+            UsePeers(world, five);
+            world.Around = static (name, machine) => name is "a" or "b" ? machine : throw new IOException("Crashed.");
+            Task<GraftNode>[] starts = [.. five.Select(name => world.StartAsync(name))];
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            Assert.DoesNotContain(starts, static start => start.IsCompletedSuccessfully);
+            MemoryDisk forming = MemoryCluster.CopyOf(world.Disks["a"]);
+
+            world.Around = static (_, machine) => machine;
+            await world.StartAsync("c");
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(await starts[0], "x"));
+            await starts[1];
+            await ContextTasks.WhenAllAsync(Three.Select(world.StopAsync));
+
+            // The requirement is stored, and only ForceNew lifts it.
+            (world.Disks["a"], world.Configure) = (forming, static (_, options) => options.ForceNew = false);
+            GraftNode alone = await world.StartAsync("a");
+            RejectedException refused = await Assert.ThrowsAsync<RejectedException>(() =>
+                MemoryCluster.WriteAsync(alone, "y")
+            );
+            Assert.Contains("3 of the 5 expected nodes", refused.Message, StringComparison.Ordinal);
+            Assert.False((await alone.StatusAsync()).IsReady);
+            await world.StopAsync("a");
+            world.Configure = null;
+            Assert.Equal("1:z", await MemoryCluster.WriteAsync(await world.StartAsync("a"), "z"));
+        });
+
+    [Fact]
+    public void A_cluster_that_has_formed_can_shrink() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode[] nodes = await StartPeersAsync(world);
+
+            await nodes[1].LeaveAsync(TimeSpan.FromSeconds(10));
+            await nodes[2].LeaveAsync(TimeSpan.FromSeconds(10));
+            await world.StopAsync("a");
+
+            Assert.Equal("2:x", await MemoryCluster.WriteAsync(await world.StartAsync("a"), "x"));
+        });
+
+    [Theory]
+    [InlineData(MemberKind.Voter)]
+    [InlineData(MemberKind.Witness)]
+    public void Wiped_peers_replace_their_predecessors_in_every_group(MemberKind third) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world, third);
+
+            foreach (string name in Three)
+            {
+                await WipeAsync(world, name);
+                GraftNode node = await world.StartAsync(name);
+                await UntilReadyAsync(world);
+                AssertMembers(world, node, voters: 3);
+            }
+
+            Assert.Equal("kept", await MemoryCluster.ReadAsync(world.Nodes["a"]));
+        });
+
+    [Theory]
+    [InlineData(MemberKind.Voter, 4)]
+    [InlineData(MemberKind.Witness, 4)]
+    [InlineData(MemberKind.Learner, 3)]
+    public void A_wiped_node_with_Join_replaces_its_predecessor(MemberKind kind, int voters) =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            await world.StartThreeAsync();
+            world.Configure = (_, options) => options.JoinAs = kind;
+            await world.StartAsync("d", "a");
+            await world.Nodes["a"].CreateGroupAsync(Second, default, CancellationToken.None);
+
+            await WipeAsync(world, "d");
+            GraftNode node = await world.StartAsync("d", "a");
+            await UntilReadyAsync(world);
+
+            AssertMembers(world, node, voters);
+        });
+
+    [Fact]
+    public void A_live_member_whose_recorded_address_is_reused_stays() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode[] nodes = await StartPeersAsync(world);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await nodes[0]
+                .Group()
+                .Roster.MoveAsync(nodes[2].Id, MemoryCluster.At("d"), default, CancellationToken.None);
+
+            GraftNode added = await world.StartAsync("d");
+            await UntilReadyAsync(world);
+
+            AssertMembers(world, added, voters: 4);
+        });
+
+    [Fact]
+    public void A_peer_that_returns_at_another_address_is_ready_only_once_the_lost_member_is_removed() =>
+        MemoryCluster.Play(async world =>
+        {
+            NodeId lost = (await StartPeersAsync(world))[2].Id;
+            await world.StopAsync("c");
+            UsePeers(world, "a", "b", "d");
+
+            GraftNode node = await world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.Contains(
+                $"graft member remove {lost}",
+                (await node.StatusAsync()).Explain(),
+                StringComparison.Ordinal
+            );
+            foreach (GroupId id in (GroupId[])[Second, GraftNode.DefaultGroup])
+            {
+                await node.Group(id).Roster.ChangeNowAsync(new(MembershipChange.None.Remove(lost)));
+            }
+
+            await UntilReadyAsync(world);
+        });
+
+    [Fact]
+    public void A_restarted_node_is_ready_only_once_it_has_caught_up_in_every_group() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode[] nodes = await StartPeersAsync(world);
+            await world.StopAsync("c");
+            await nodes[0].Group(Second).WriteAsync("missed"u8.ToArray(), default, CancellationToken.None);
+            var slow = new TaskCompletionSource();
+            world.Others = (_, _) => new TestMachine { Gate = slow.Task };
+
+            GraftNode node = await world.StartAsync("c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            bool isReadyEarly = (await node.StatusAsync()).IsReady;
+            slow.SetResult();
+
+            Assert.False(isReadyEarly);
+            await UntilReadyAsync(world);
+        });
+
+    private static async Task<GraftNode[]> StartPeersAsync(MemoryCluster world, MemberKind third = MemberKind.Voter)
+    {
+        UsePeers(world, Three);
+        world.Others = static (_, _) => new TestMachine();
+        world.Configure += (name, options) => options.JoinAs = name == "c" ? third : MemberKind.Voter;
+        GraftNode[] nodes = await StartAllAsync(world, Three);
+        await nodes[0].CreateGroupAsync(Second, default, CancellationToken.None);
+        await MemoryCluster.WriteAsync(nodes[0], "kept");
+        await UntilReadyAsync(world);
+        return nodes;
+    }
+
+    private static async Task WipeAsync(MemoryCluster world, string name)
+    {
+        await world.StopAsync(name);
+        world.Disks[name] = new MemoryDisk();
+    }
+
+    private static async Task UntilReadyAsync(MemoryCluster world)
+    {
+        foreach (GraftNode node in world.Nodes.Values)
+        {
+            for (int polls = 0; await node.StatusAsync() is { IsReady: false } status; polls++)
+            {
+                Assert.True(polls < 3000, status.Explain());
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(10));
+            }
+        }
+    }
+
+    private static void AssertMembers(MemoryCluster world, GraftNode node, int voters) =>
+        Assert.All([node.Group().Members, node.Group(Second).Members], members =>
+        {
+            Assert.Equal(
+                world.Nodes.Values.Select(static each => each.Id).Order(),
+                members.Members.ToArray().Select(static each => each.Id)
+            );
+            Assert.Equal(voters, members.IncomingVoters.Length);
+        });
+}
