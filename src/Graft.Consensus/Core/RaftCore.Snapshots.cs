@@ -8,6 +8,11 @@ public sealed partial class RaftCore
 
     /// <summary>Whether this node is downloading a snapshot that the leader offered.</summary>
     internal bool IsReceivingSnapshot => _receiving is not null;
+
+    /// <summary>How much of that snapshot is still missing; null if there is no download.</summary>
+    internal long? SnapshotBytesMissing =>
+        _receiving is { } receiving ? Math.Max(0, receiving.Snapshot.Bytes - receiving.Bytes) : null;
+
     private EntryId? _abandoned;
 
     private void OfferSnapshot(LeaderState leader, Progress progress)

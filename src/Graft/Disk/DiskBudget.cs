@@ -57,6 +57,15 @@ internal readonly record struct DiskBudget
     /// <summary>The space of the node's temporary files and backups.</summary>
     internal long BorrowedBytes { get; init; }
 
+    /// <summary>The missing part of the snapshot that is being downloaded, or null if there is none.</summary>
+    internal long? DownloadBytes { get; init; }
+
+    /// <summary>The unread part of the snapshot that is being restored, or null if there is none.</summary>
+    internal long? RestoreBytes { get; init; }
+
+    /// <summary>Whether a snapshot is about to replace the state, which frees the old state's space.</summary>
+    internal bool IsInstalling => DownloadBytes is not null || RestoreBytes is not null;
+
     internal long FreeBytes => Math.Min(NodeDisk.FreeBytes, StateDisk.FreeBytes);
 
     /// <summary>The best estimate of the state's size.</summary>
@@ -89,16 +98,29 @@ internal readonly record struct DiskBudget
 
     /// <summary>The space that writes may take, so that a snapshot still fits afterwards.</summary>
     internal long AvailableBytes =>
-        Math.Min(Unlimited, Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes)) - PendingBytes - SnapshotCost;
+        Math.Min(Unlimited, Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes)) - PendingBytes - KeptBytes;
 
     /// <summary>The part of the snapshot's space that a write may use, if it frees as much again.</summary>
-    internal long LendableBytes => WrittenBytes is null ? SnapshotCost : 0;
+    internal long LendableBytes => WrittenBytes is null && !IsInstalling ? SnapshotCost : 0;
 
     private long Reserve => ReserveOf(Math.Min(NodeDisk.TotalBytes, StateDisk.TotalBytes));
 
     private long ReserveMin => Math.Min(Reserve, 3 * Margin);
 
-    private long Headroom => FreeBytes - PendingBytes - (2 * IncomingBytes) - SnapshotCost;
+    private long Headroom => FreeBytes - PendingBytes - (2 * IncomingBytes) - KeptBytes;
+
+    // A download takes the place of the next snapshot. A restore writes the new state beside the old one, whose space
+    // then goes to the next snapshot.
+    private long KeptBytes =>
+        !IsInstalling
+            ? SnapshotCost
+            : (WrittenBytes is null ? 0 : SnapshotCost)
+                + (DownloadBytes ?? 0)
+                + (
+                    RestoreBytes is { } left
+                        ? (IsInMemory ? 0 : left) + Math.Max(0, (SnapshotCopies * NewestBytes) - StateBytes)
+                        : 0
+                );
 
     // A state of unknown size may have grown as much as the log.
     private long WorstHeadroom => Headroom - (StateBytes == 0 ? SnapshotCopies * BytesSinceSnapshot : 0);

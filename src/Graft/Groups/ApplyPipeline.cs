@@ -36,7 +36,7 @@ internal sealed class ApplyPipeline
 
     // The snapshot that this node started with, and the latest one requested for restore since then.
     private readonly EntryId _stored;
-    private EntryId _installing;
+    private RestoreProgress _installing = new(EntryId.Zero);
 
     // The last entry that the on-disk state had applied when opened. Kept until the log is verified to have the same
     // entry.
@@ -133,6 +133,10 @@ internal sealed class ApplyPipeline
     /// <summary>Whether a state is being opened or restored.</summary>
     internal bool IsRestoring { get; private set; }
 
+    /// <summary>How much of a snapshot has yet to be restored; null if no restore is running.</summary>
+    internal long? RestoreBytesLeft =>
+        IsRestoring && (Halted is null || RebuildsThrough != LogIndex.Zero) ? _installing.BytesLeft : null;
+
     /// <summary>
     /// The index at which a rebuild has caught up with the previous state. Zero if no rebuild is in progress.
     /// </summary>
@@ -213,7 +217,7 @@ internal sealed class ApplyPipeline
         bool isAhead = RecoveryGap.IsAheadOfLog(_core, position.Applied);
         _opened = isAhead ? EntryId.Zero : position.Applied;
         Reach(position);
-        if (_installing != EntryId.Zero)
+        if (_installing.Last != EntryId.Zero)
         {
             // A snapshot arrived meanwhile, and the restore request is queued after the open request.
             return false;
@@ -422,10 +426,12 @@ internal sealed class ApplyPipeline
     /// <summary>Restores the state from a snapshot.</summary>
     internal void Restore(EntryId snapshot)
     {
-        BeginRestoring(snapshot);
+        BeginRestoring(snapshot, _core.NewestSnapshot?.Bytes ?? 0);
+        RestoreProgress progress = _installing;
         _services.Lane.Post(() =>
         {
             var content = new SnapshotContentReader(_services.Snapshots.Open(_settings.Group, snapshot));
+            progress.Follow(content);
             _applier.Submit(new RestoreRequest(snapshot, content, _view.Now.IsWitness));
         });
     }
@@ -440,12 +446,12 @@ internal sealed class ApplyPipeline
         _applier.Submit(new GapRequest(end));
     }
 
-    private void BeginRestoring(EntryId snapshot)
+    private void BeginRestoring(EntryId snapshot, long? bytes = null)
     {
         Submitted = snapshot.Index;
         BytesSinceSnapshot = 0;
         IsRestoring = true;
-        _installing = snapshot;
+        _installing = new RestoreProgress(snapshot, bytes);
     }
 
     /// <summary>Handles a completed restore: the state is at or past the requested snapshot.</summary>
@@ -453,19 +459,19 @@ internal sealed class ApplyPipeline
     internal bool OnRestored(EntryId snapshot, StatePosition position)
     {
         Reach(position);
-        if (_installing != EntryId.Zero && snapshot != _installing)
+        if (_installing.Last != EntryId.Zero && snapshot != _installing.Last)
         {
             return false;
         }
 
-        if (_installing == snapshot && snapshot != _stored)
+        if (_installing.Last == snapshot && snapshot != _stored)
         {
             _meters.Node.SnapshotsInstalled.Count(_meters.Tag);
             _services.Events?.SnapshotInstalled(_settings.Group, snapshot);
             _services.Broadcaster.Publish(new SnapshotInstalledEvent(_settings.Group, snapshot));
         }
 
-        IsRestoring = false;
+        (IsRestoring, _installing) = (false, new RestoreProgress(_installing.Last));
         Submitted = LogIndex.Max(Submitted, Applied);
         return true;
     }

@@ -370,6 +370,10 @@ internal sealed partial class GroupActor
     internal void SnapshotProgress(EntryId last, long bytes) =>
         _inbox.Post(now => _core.SnapshotProgress(last, bytes, now));
 
+    /// <inheritdoc cref="GroupSpace.ReclaimForDownloadAsync"/>
+    internal Task ReclaimForDownloadAsync(CancellationToken cancellation) =>
+        _writes.Space.ReclaimForDownloadAsync(cancellation);
+
     /// <inheritdoc cref="Snapshotter.Retake"/>
     internal void SnapshotBroken() => _inbox.Post(_snapshots.Retake);
 }

@@ -30,10 +30,12 @@ internal sealed class GroupSpace
     private readonly IDiskStateMachine? _machine;
     private readonly IExecutingStateMachine? _executing;
     private readonly SpaceReclaimer _reclaimer;
+    private readonly GroupInbox _inbox;
 
-    // The backups and uploads that wait for space.
+    // The backups, uploads and downloads that wait for space.
     private readonly List<(long Bytes, Instant Since, TaskCompletionSource Done)> _waiters = [];
     private DiskBudget _budget;
+    private long _unappliedBytes;
     private DiskPressure _reported;
     private Instant _sizeStateAt = Instant.DistantPast;
     private Instant _shortSince = Instant.Never;
@@ -47,19 +49,16 @@ internal sealed class GroupSpace
         (_apply, _snapshots, _deferral) = (path.Apply, path.Snapshots, path.Deferral);
         (_machine, _executing) = (path.Applier.OnDisk, path.Applier.OnDisk as IExecutingStateMachine);
         _reclaimer = new SpaceReclaimer(_governor, _group, _core, _log, _apply, _snapshots, _machine);
-        GroupInbox inbox = path.Inbox;
+        _inbox = path.Inbox;
         Limit = new GrowthLimit(_governor, _group, _core, _machine);
-        Quorum = new QuorumSpace(_group, _core, path.Services.Peers, inbox);
+        Quorum = new QuorumSpace(_group, _core, path.Services.Peers, _inbox);
         _machine?.AttachDisk(
-            new DiskAccount(_governor, () => inbox.Post(now => RecordDemand(DiskPressure.Low, now)), ReclaimAsync)
+            new DiskAccount(
+                _governor,
+                () => _inbox.Post(now => RecordDemand(DiskPressure.Low, now)),
+                bytes => AddWaiter(bytes).Task
+            )
         );
-
-        Task ReclaimAsync(long bytes)
-        {
-            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            inbox.Post(now => _waiters.Add((bytes, now, done)), () => done.TrySetResult());
-            return done.Task;
-        }
     }
 
     internal ref readonly DiskBudget Budget => ref _budget;
@@ -74,7 +73,7 @@ internal sealed class GroupSpace
     internal bool HoldsWrites { get; private set; }
 
     /// <summary>How long the current shortage may delay writes.</summary>
-    internal TimeSpan WaitMax => _reclaimer.AwaitsSnapshot ? SnapshotWait : ShortWait;
+    internal TimeSpan WaitMax => _reclaimer.AwaitsSnapshot || _budget.IsInstalling ? SnapshotWait : ShortWait;
 
     // The space of effects can be reclaimed only after they have been applied.
     private bool IsApplyingEffects =>
@@ -87,6 +86,20 @@ internal sealed class GroupSpace
         : _governor.Pressure == DiskPressure.None && !_reclaimer.IsTakingSnapshot && !Limit.IsNear ? Instant.Never
         : _reported != DiskPressure.None && _reclaimer.ExpectsSpace(now) ? now + SpaceReclaimer.Interval
         : now + IdleInterval;
+
+    /// <summary>Waits while space is reclaimed for the snapshot that the leader offers. Thread-safe.</summary>
+    internal async Task ReclaimForDownloadAsync(CancellationToken cancellation)
+    {
+        if (_governor.CanMeasure)
+        {
+            // The budget already includes the download. WaitAsync would leave the node's scheduling context.
+            TaskCompletionSource done = AddWaiter(0);
+            using (cancellation.Register(() => done.TrySetCanceled(cancellation)))
+            {
+                await done.Task;
+            }
+        }
+    }
 
     /// <summary>Schedules a turn for a write that waits for space.</summary>
     internal void CheckSoon(Instant now) => _checkAt = now + SpaceReclaimer.Interval;
@@ -107,14 +120,13 @@ internal sealed class GroupSpace
         _shortSince = isShort ? Instant.Earlier(_shortSince, now) : Instant.Never;
         Reclaim(now);
         ServeWaiters(now);
-        bool mayWait = isShort && now < _shortSince + WaitMax && (IsApplyingEffects || _reclaimer.ExpectsSpace(now));
+        bool expectsSpace = IsApplyingEffects || _budget.IsInstalling || _reclaimer.ExpectsSpace(now);
+        bool mayWait = isShort && now < _shortSince + WaitMax && expectsSpace;
         HoldsWrites = mayWait && !_log.IsDiskFull;
 
         // The leader waits only for a quorum's space, and would fill the space that this node's snapshot needs.
-        _log.Pause(
-            _core.Role == Role.Follower && (mayWait || _reclaimer.IsTakingSnapshot) && (isOut || _budget.IsExhausted),
-            now
-        );
+        bool awaitsSpace = (mayWait || _reclaimer.IsTakingSnapshot) && (isOut || _budget.IsExhausted);
+        _log.Pause(_core.Role == Role.Follower && (awaitsSpace || MustApplyFirst()), now);
 
         // Under effects replication even deletions fill the log, so the space for a snapshot is never given up.
         if (_log.CheckSpace(!HoldsWrites && (isMachineFull || (_apply.ReplicatesEffects && _budget.IsShort))))
@@ -144,7 +156,8 @@ internal sealed class GroupSpace
             : report.Fits(need) ? report
             : report with
             {
-                ExpectsSpace = Demand(need, now).ExpectsSpace || (IsApplyingEffects && !report.IsFull),
+                ExpectsSpace =
+                    Demand(need, now).ExpectsSpace || ((IsApplyingEffects || _budget.IsInstalling) && !report.IsFull),
                 Usage = ExplainUsage(),
             };
     }
@@ -199,12 +212,35 @@ internal sealed class GroupSpace
         _waiters.ForEach(static waiter => waiter.Done.TrySetResult());
     }
 
+    // A follower that catches up stores entries faster than it applies them. Only applied entries can be compacted, and
+    // they may enlarge both the state and its snapshot.
+    private bool MustApplyFirst()
+    {
+        bool isRestoring = _budget.RestoreBytes is not null;
+        bool isApplying = _apply.Halted is null && !_apply.IsRestoring && _apply.Applied < _core.CommitIndex;
+        long stateBytes = Math.Max(_budget.StateBytes, _budget.NewestBytes);
+        if (!(isRestoring || isApplying) || !DiskBudget.IsTight(_budget.NodeDisk, stateBytes))
+        {
+            return false;
+        }
+
+        _unappliedBytes = _governor.Log.TryMeasure(_group, _apply.Applied, _core.CommitIndex) ?? _unappliedBytes;
+        return (isRestoring || _unappliedBytes > 0) && !_budget.CanLend(2 * _unappliedBytes);
+    }
+
     private void PublishLimit(Instant now) =>
         _deferral.SetAtCapacity(
             Limit.IsReached,
             othersMayHaveSpace: Limit.IsReached && !Quorum.AreAllBelow(_budget.SnapshotBytes + (2 * _budget.Margin)),
             now
         );
+
+    private TaskCompletionSource AddWaiter(long bytes)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _inbox.Post(now => _waiters.Add((bytes, now, done)), () => done.TrySetResult());
+        return done;
+    }
 
     private void ServeWaiters(Instant now)
     {
@@ -264,7 +300,7 @@ internal sealed class GroupSpace
         }
 
         long? written = _snapshots.WrittenBytes;
-        if (written is null && _budget.WrittenBytes is not null)
+        if ((written is null && _budget.WrittenBytes is not null) || _budget.IsInstalling)
         {
             _governor.Invalidate();
             Limit.Invalidate();
@@ -283,6 +319,8 @@ internal sealed class GroupSpace
             WrittenBytes = written,
             BytesSinceSnapshot = _apply.BytesSinceSnapshot,
             PendingBytes = pendingBytes,
+            DownloadBytes = _core.SnapshotBytesMissing,
+            RestoreBytes = _apply.RestoreBytesLeft,
             IncomingBytes = _core.Role == Role.Follower ? _log.CountUnstoredBytes() : 0,
             BorrowedBytes = _governor.Ledger.TemporaryBytes + _governor.Ledger.BackupBytes,
         };
@@ -298,7 +336,9 @@ internal sealed class GroupSpace
             : _budget.IsLow || Limit.IsNear ? DiskPressure.Low
             : DiskPressure.None
         );
-        _reclaimer.Run(_budget, Admitted.Bytes, now);
+
+        // A download that still waits for space may need this node's own snapshot to free the log.
+        _reclaimer.Run(_budget, Admitted.Bytes + (_waiters.Count > 0 ? 0 : _budget.DownloadBytes ?? 0), now);
     }
 
     private void ReportPressure(DiskPressure pressure)

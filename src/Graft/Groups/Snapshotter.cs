@@ -221,14 +221,19 @@ internal sealed class Snapshotter
     /// <summary>Starts to delete all snapshots but the newest, to free disk space.</summary>
     internal void PruneOlder(Instant now)
     {
-        EntryId newest = Newest;
-        if (IsBusy || newest == EntryId.Zero || (newest == _pruned.Newest && now < _pruned.RepeatAt))
+        if (IsBusy || Newest == EntryId.Zero || (Newest == _pruned.Newest && now < _pruned.RepeatAt))
         {
             return;
         }
 
+        PruneOlder(_services.SnapshotLane, now);
+    }
+
+    private void PruneOlder(BackgroundIoQueue queue, Instant now)
+    {
+        EntryId newest = Newest;
         (_pruned, _isPruning) = ((newest, now + PrunePause), true);
-        _services.SnapshotLane.Post(() =>
+        queue.Post(() =>
         {
             try
             {
@@ -439,7 +444,12 @@ internal sealed class Snapshotter
     // The snapshot is durable, so the log may be compacted up to the snapshot's last entry.
     private void OnWritten(Snapshot snapshot, Instant now, bool isFetched = false)
     {
-        (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
+        // The leader's snapshot may have been installed while this one was being written.
+        if (isFetched || snapshot.Last.Index >= Newest.Index)
+        {
+            (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
+        }
+
         _meters.Node.SnapshotsTaken.Count(_meters.Tag);
         _services.Events?.SnapshotTaken(_settings.Group, snapshot);
         if (!isFetched)
@@ -500,6 +510,7 @@ internal sealed class Snapshotter
     /// <summary>Updates the state machine after the core has replaced the log with a snapshot.</summary>
     internal void Install(Snapshot installed)
     {
+        Interlocked.Add(ref _olderBytes, NewestBytes);
         (NewestBytes, Newest) = (installed.Bytes, installed.Last);
         if (_gap.EndsWith(installed.Last))
         {
@@ -507,6 +518,13 @@ internal sealed class Snapshotter
         }
         else
         {
+            // The restored state needs the space of the older snapshots. The restore starts on the same queue.
+            Instant now = _services.Deadlines.Now;
+            if (DiskBudget.IsTight(_services.Disk.Measure(now), installed.Bytes))
+            {
+                PruneOlder(_services.Lane, now);
+            }
+
             _apply.Restore(installed.Last);
         }
     }

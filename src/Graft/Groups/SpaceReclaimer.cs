@@ -58,7 +58,7 @@ internal sealed class SpaceReclaimer(
 
     /// <summary>Starts whatever the node's pressure calls for. Call in every turn.</summary>
     /// <param name="budget">The current budget.</param>
-    /// <param name="admittedBytes">The space for writes that are admitted, but not applied yet.</param>
+    /// <param name="admittedBytes">The space that admitted writes and a running download will still take.</param>
     /// <param name="now">The current time.</param>
     internal void Run(in DiskBudget budget, long admittedBytes, Instant now)
     {
@@ -164,8 +164,6 @@ internal sealed class SpaceReclaimer(
             return;
         }
 
-        // A snapshot that is being received needs the same space, and frees the log too.
-        freeBytes -= core.IsReceivingSnapshot ? budget.SnapshotBytes : 0;
         bool measuresState = _sizing.IsWanted && now >= _sizing.At && budget.BytesSinceSnapshot > 0;
         if (governor.Log.TryMeasure(group, snapshots.Newest.Index, apply.Capturable) is not { } logBytes)
         {

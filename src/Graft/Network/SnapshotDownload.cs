@@ -81,6 +81,12 @@ internal sealed class SnapshotDownload : ISnapshotSink, IDisposable
             {
                 // Reuse the data left by an earlier attempt, whichever node sent the data.
                 _receiver = _store.OpenReceive(_group.Id, _snapshot);
+                if (ResumeOffset > 0)
+                {
+                    _group.SnapshotProgress(Last, ResumeOffset);
+                }
+
+                await _group.ReclaimForDownloadAsync(_abandoned.Token);
             }
 
             if (await IsFetchedAsync(fetcher, holders, address, time))

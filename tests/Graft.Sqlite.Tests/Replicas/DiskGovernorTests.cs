@@ -51,6 +51,38 @@ public sealed class DiskGovernorTests
             await cluster.WriteAsync(FiniteDiskCluster.Insert(insert));
         });
 
+    [Theory]
+    [InlineData(100, 100, 600)]
+    [InlineData(40, 120, 600)]
+    public void A_follower_catches_up_from_a_snapshot_without_filling_its_disk(int before, int after, int disk) =>
+        FiniteDiskCluster.Play(ReplicationMode.Effects, [disk, disk, disk], async cluster =>
+        {
+            await cluster.WaitAsync(10);
+            await cluster.FillAsync(before);
+            await cluster.OverwriteAsync(before, 4, totalUnits: 100);
+            await cluster.World.StopAsync("c");
+            for (int size = before; size < after; size += 5)
+            {
+                await cluster.WriteAsync(FiniteDiskCluster.Insert(5));
+            }
+
+            await cluster.OverwriteAsync(before, 4, totalUnits: 100);
+            await cluster.Database.Group.TakeSnapshotAsync();
+            await cluster.OverwriteAsync(before, 4, totalUnits: 40);
+
+            // Three copies, an empty log and the reserve.
+            cluster.Disks["c"].QuotaBytes = (before + (2 * after) + 140) * Unit;
+
+            await cluster.World.StartAsync("c");
+            await cluster.WaitAsync(10);
+            cluster.Disks["c"].QuotaBytes = disk * Unit;
+            await cluster.World.StopAsync("b");
+
+            await cluster.OverwriteAsync(before, 4, totalUnits: 40);
+            Assert.Null(cluster.World.Nodes["c"].Group().View.Halted);
+            Assert.False((await cluster.World.Nodes["c"].Group().StatusAsync()).Disk.IsFull);
+        });
+
     [Fact]
     public void A_full_disk_accepts_a_transaction_that_only_deletes() =>
         FiniteDiskCluster.Play(ReplicationMode.Effects, [400], static async cluster =>
