@@ -11,7 +11,8 @@ namespace Graft.Coordination;
 internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>> newParts)
     : IStateMachine,
         IDigest,
-        ICommandGate
+        ICommandGate,
+        IOptionalDeletionClassifier
 {
     /// <summary>
     /// A built-in command that advances log time. Its response is a fencing token, as eight little-endian bytes.
@@ -64,6 +65,10 @@ internal sealed class CoordinationMachine(Func<ImmutableArray<ICoordinationPart>
                 "Unknown command for the coordination group, which stores Graft's locks, dictionaries and scheduled "
                     + "jobs. If a newer version sent the command, upgrade the nodes first."
             );
+
+    // A tick removes the entries that have expired.
+    public bool? IsDeletion(ReadOnlyMemory<byte> command) =>
+        command.Span.SequenceEqual(Tick.Span) ? true : Find(command.Span[0])?.IsDeletion(command.Span[1..]);
 
     public ValueTask ApplyAsync(CommandBatch batch)
     {

@@ -2,7 +2,7 @@ namespace Graft.Coordination;
 
 /// <summary>The part of the <see cref="CoordinationMachine"/> that holds the state of one kind of primitive.</summary>
 /// <remarks>
-/// Except for <see cref="Knows"/> and the action that <see cref="Capture"/> returns, calls are never concurrent with
+/// Except for the thread-safe members and the action that <see cref="Capture"/> returns, calls never overlap
 /// other calls to the machine. The same calls in the same order must produce the same state and responses on every
 /// node, so an implementation must not read a clock, and must not throw while applying commands or expiring items.
 /// </remarks>
@@ -33,6 +33,10 @@ internal interface ICoordinationPart
     /// </remarks>
     /// <param name="command">The command, without the kind byte.</param>
     bool Knows(ReadOnlySpan<byte> command);
+
+    /// <summary>Whether a command only removes data; null if that is unknown. Must be thread-safe.</summary>
+    /// <param name="command">The command, without the kind byte.</param>
+    bool? IsDeletion(ReadOnlySpan<byte> command) => null;
 
     /// <summary>Applies a committed command that this part knows.</summary>
     /// <param name="command">

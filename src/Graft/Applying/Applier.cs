@@ -96,7 +96,23 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <param name="command">The command.</param>
     /// <param name="isDiskFull">Whether the disk is nearly full.</param>
     internal bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
-        _disk?.HasRoomFor(command, isDiskFull) ?? !isDiskFull;
+        (_disk?.HasRoomFor(command, isDiskFull) ?? !isDiskFull) || IsDeletion(command) == true;
+
+    /// <inheritdoc cref="IOptionalDeletionClassifier.IsDeletion"/>
+    internal bool? IsDeletion(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            return _machine is IDeletionClassifier<ReadOnlyMemory<byte>> classifier
+                ? classifier.IsDeletion(command)
+                : (_machine as IOptionalDeletionClassifier)?.IsDeletion(command);
+        }
+        catch (Exception failure) when (failure is not InvariantViolationException)
+        {
+            // A client's malformed command must not stop the group.
+            return false;
+        }
+    }
 
     /// <summary>
     /// Sessions and addresses. Owned by the apply loop; other code may read them only before the loop starts,

@@ -11,7 +11,7 @@ internal sealed class SpaceAdmission(
     RaftCore core,
     GroupSpace space,
     AppendedWrites appended,
-    IDiskStateMachine? machine
+    Applier applier
 )
 {
     // Without knowledge of a state machine's commands, any short one may be a deletion.
@@ -50,11 +50,11 @@ internal sealed class SpaceAdmission(
         }
 
         ref readonly DiskBudget budget = ref space.Budget;
-        if (machine?.SpaceFor(write.Command) is > 0 and long bytes && bytes > budget.FreeBytes)
+        if (applier.OnDisk?.SpaceFor(write.Command) is > 0 and long bytes && bytes > budget.FreeBytes)
         {
             var whole = new SpaceNeed(bytes, 0, 0);
             SpaceReport own = space.Demand(whole, now) with { AvailableBytes = budget.FreeBytes };
-            rejection = WaitOrReject(core.Id, own, whole, now);
+            rejection = WaitOrReject(core.Id, own, whole, write.Command, now);
             return false;
         }
 
@@ -64,10 +64,7 @@ internal sealed class SpaceAdmission(
         }
 
         bool isOpaque = budget.StateBytes == 0;
-        long growth =
-            isOpaque && write.Command.Length <= OpaqueDeletionBytesMax
-                ? 0
-                : machine?.GrowthOf(write.Command) ?? write.Command.Length;
+        long growth = applier.OnDisk?.GrowthOf(write.Command) ?? write.Command.Length;
         long ahead = isOpaque ? 0 : appended.Bytes + _batchBytes;
         var need = new SpaceNeed(0, growth == 0 ? 0 : budget.SnapshotBytes + ahead + growth, 0);
         if (!TryAdmit(need, space.Report(now), write.Command, isBehindOthers: ahead > 0, now, out rejection))
@@ -151,15 +148,36 @@ internal sealed class SpaceAdmission(
         }
 
         bool expectsSpace = node == core.Id ? space.Demand(need, now).ExpectsSpace : report.ExpectsSpace;
-        rejection = WaitOrReject(node, report with { ExpectsSpace = expectsSpace || isBehindOthers }, need, now);
+        rejection = WaitOrReject(
+            node,
+            report with
+            {
+                ExpectsSpace = expectsSpace || isBehindOthers,
+            },
+            need,
+            command,
+            now
+        );
         return false;
     }
 
     private bool IsPermittedDeletion(in SpaceNeed need, in SpaceReport report, ReadOnlyMemory<byte> command) =>
         need.Bytes <= Math.Max(report.AvailableFor(need), space.Budget.DeletionBytes)
-        && machine?.HasRoomFor(command, isDiskFull: true) == true;
+        && (
+            applier.HasRoomFor(command, isDiskFull: true)
+            || (!report.IsFull && command.Length <= OpaqueDeletionBytesMax && IsOpaque(command))
+        );
 
-    private RejectedException? WaitOrReject(NodeId node, in SpaceReport report, in SpaceNeed need, Instant now)
+    private bool IsOpaque(ReadOnlyMemory<byte> command) =>
+        space.Budget is { StateBytes: 0, ReplicatesEffects: false } && applier.IsDeletion(command) is null;
+
+    private RejectedException? WaitOrReject(
+        NodeId node,
+        in SpaceReport report,
+        in SpaceNeed need,
+        ReadOnlyMemory<byte> command,
+        Instant now
+    )
     {
         _unfit = (now < _unfit.Last + WaitGap ? _unfit.Since : now, now);
 
@@ -186,9 +204,11 @@ internal sealed class SpaceAdmission(
             : $"it needs {DiskUsage.Format(need.Bytes)} of disk space, and {disk} has only "
                 + $"{DiskUsage.Format(report.AvailableFor(need))} available. Free disk space, or make the changes in "
                 + "smaller portions. Deleting data also needs space.";
-        if (isTooLarge && space.Budget.StateBytes == 0)
+        if (isTooLarge && IsOpaque(command))
         {
-            reason += $" Commands of up to {OpaqueDeletionBytesMax} bytes are still accepted.";
+            reason +=
+                $" Commands of up to {OpaqueDeletionBytesMax} bytes are still accepted. To accept longer "
+                + "deletions, implement IDeletionClassifier in the state machine.";
         }
 
         string usage = node == core.Id ? space.ExplainUsage() : report.Usage;

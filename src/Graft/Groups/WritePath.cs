@@ -31,7 +31,7 @@ internal sealed record WritePath(
     private ProposalValidator CreateValidator()
     {
         var space = new GroupSpace(this);
-        var admission = new SpaceAdmission(Services, Core, space, Appended, Applier.OnDisk);
+        var admission = new SpaceAdmission(Services, Core, space, Appended, Applier);
         return new ProposalValidator(Settings.Group, Core, Log, Applier, Poison, Members, space, admission);
     }
 }

@@ -8,7 +8,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
     IStateMachine<TCommand, TResult> machine,
     ITypedCodec<TCommand, TResult> codec,
     Action<string>? warn = null
-) : IStateMachine, IDigest, IMarkingGate, IVersionedStateMachine
+) : IStateMachine, IDigest, IMarkingGate, IVersionedStateMachine, IOptionalDeletionClassifier
 {
     private const int LostNamesMax = 5;
 
@@ -33,6 +33,11 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
     public ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command) => codec.Admit(command);
 
     bool IMarkingGate.RequiresMarker => codec.RequiresMarker;
+
+    public bool? IsDeletion(ReadOnlyMemory<byte> command) =>
+        machine is IDeletionClassifier<TCommand> classifier
+            ? codec.TryReadCommitted(codec.Admit(command).Span, out TCommand? read) && classifier.IsDeletion(read)
+            : null;
 
     public ValueTask ApplyAsync(CommandBatch batch)
     {

@@ -9,6 +9,20 @@ public sealed class MapPartTests
 
     private readonly MapBed _bed = new();
 
+    [Fact]
+    public void Only_a_write_that_sets_no_key_counts_as_a_deletion_on_a_full_disk()
+    {
+        var write = new MapWrite();
+        write.Remove(new string('k', 500), version: null);
+        write.Check("a", 1);
+
+        ReadOnlyMemory<byte> removal = write.Encode("map", default);
+        write.Set("a", [], default, version: null);
+
+        Assert.True(new MapPart().IsDeletion(removal.Span[1..]));
+        Assert.False(new MapPart().IsDeletion(write.Encode("map", default).Span[1..]));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -56,6 +56,24 @@ internal sealed class MapPart : ICoordinationPart
     public bool Knows(ReadOnlySpan<byte> command) =>
         !command.IsEmpty && (MapCommandKind)command[0] is MapCommandKind.Write or MapCommandKind.Refresh;
 
+    public bool? IsDeletion(ReadOnlySpan<byte> command)
+    {
+        var reader = new FieldReader(command);
+        if ((MapCommandKind)reader.Byte() != MapCommandKind.Write)
+        {
+            return null;
+        }
+
+        (_, _, int count) = ReadWriteHead(ref reader);
+        var steps = new FieldReader(reader.Bytes());
+        while (count > 0 && new MapStep(ref steps).Form != MapChangeForm.Set)
+        {
+            count--;
+        }
+
+        return count == 0;
+    }
+
     public ReadOnlyMemory<byte> Apply(ReadOnlySpan<byte> command, AppliedAt at, FencingNumber fence)
     {
         (_now, _last) = (Math.Max(_now, at.Time.UtcTicks), fence.Value);
@@ -153,11 +171,12 @@ internal sealed class MapPart : ICoordinationPart
     private ReadOnlyMemory<byte> Done(int found) =>
         new FieldWriter(16).Byte((byte)MapResponse.Done).Number(_last).Number(found).Written;
 
+    private static (string Name, MapLimits Limits, int Count) ReadWriteHead(ref FieldReader reader) =>
+        (reader.Text(), new(reader.Number(), reader.Number(), reader.Byte() != 0), reader.Count(MapWrite.ChangesMax));
+
     private ReadOnlyMemory<byte> Write(ref FieldReader reader)
     {
-        string name = reader.Text();
-        var limits = new MapLimits(reader.Number(), reader.Number(), reader.Byte() != 0);
-        int count = reader.Count(MapWrite.ChangesMax);
+        (string name, MapLimits limits, int count) = ReadWriteHead(ref reader);
         ReadOnlySpan<byte> steps = reader.Bytes();
         MapState map = _maps.GetValueOrDefault(name) ?? new MapState(name, _forgotten);
 
