@@ -45,7 +45,8 @@ public sealed class GraftCommand : DbCommand
 
     /// <summary>
     /// Gets or sets the timeout in seconds, or 0 for no limit. If a write times out, up to 10 more seconds are spent
-    /// determining the outcome. If a node does not respond to a read, another node is given the same time.
+    /// determining the outcome. If a node does not respond to a read, another node is given the same time. A timeout
+    /// of more than 30 seconds also extends the cluster's write time limit for this command, up to one hour.
     /// </summary>
     public override int CommandTimeout
     {

@@ -226,13 +226,18 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         ArgumentOutOfRangeException.ThrowIfLessThan(stepBudget, SqlFormat.StepsPerUnit);
         WriteOptions last = options with
         {
-            Timeout = EndTimeout + TimeSpan.FromSeconds(stepBudget / RunStepsPerSecond),
+            Timeout =
+                EndTimeout + TimeSpan.FromSeconds(stepBudget / RunStepsPerSecond) + WriteAllowance.TimeOf(stepBudget),
         };
         return SendAsync(
             sender,
             sql,
             lifetime,
-            hash => Upload.EncodeRun(hash, stepBudget),
+            hash =>
+                Upload.EncodeRun(
+                    hash,
+                    machine.HasWriteTimeLimit ? stepBudget : Math.Min(stepBudget, SqlRequest.StepBudgetMax)
+                ),
             last,
             progress,
             cancellation

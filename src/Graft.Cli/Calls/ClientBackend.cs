@@ -17,8 +17,6 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
     /// <summary>The log index of the last write or commit.</summary>
     internal ulong Index { get; private set; }
 
-    private TimeSpan TimeLimit { get; init; }
-
     private TimeSpan CallTimeout => RunsScript() ? run.LongTimeout : default;
 
     private TimeSpan TransactionTimeout => RunsScript() ? run.LongTimeout : run.WriteTimeout;
@@ -39,8 +37,8 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             CallKind.Write,
             async (client, cancel) =>
             {
-                var backend = new ClientBackend(run, client) { RunsScript = static () => true, TimeLimit = timeLimit };
-                await using var sql = new SqlConnection(backend, new ConnectionMemory());
+                var backend = new ClientBackend(run, client) { RunsScript = static () => true };
+                await using var sql = new SqlConnection(backend, new ConnectionMemory { TimeLimit = timeLimit });
                 return (
                     await sql.ExecuteAtomicScriptAsync([.. script.Select(ConnectionStatement.Of)], cancel),
                     backend.Index
@@ -74,7 +72,7 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             request.StepBudget == SqlRequest.StepBudgetMax
             || (!ResolvesTimeouts && request.Statements.Any(static each => LongRequests.ScansWholeTable(each.Sql)));
         WriteResult written = await SendAsync(
-            SqlWire.Encode(request with { TimeLimit = TimeLimit }),
+            SqlWire.Encode(request),
             isLong ? run.LongTimeout : run.WriteTimeout,
             cancellation
         );
@@ -99,7 +97,6 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             options with
             {
                 IdleMax = SqlTransactionOptions.LifeCeiling,
-                TimeLimit = TimeLimit,
             },
             cancellation
         );

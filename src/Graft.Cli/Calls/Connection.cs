@@ -50,6 +50,7 @@ internal sealed class Connection : IAsyncDisposable
     )
     {
         long start = Stopwatch.GetTimestamp();
+        long began = _run.Terminal.Time.GetTimestamp();
         try
         {
             await using WaitNotice notice = WaitNotice.Begin(_run, $"waiting for {_run.Seeds}");
@@ -58,10 +59,16 @@ internal sealed class Connection : IAsyncDisposable
         catch (Exception thrown)
             when (thrown is GraftException or OperationCanceledException or Sqlite.SqlFormatException)
         {
+            // The default timeout depends on the statements, so report the one that has expired, give or take a tenth.
+            TimeSpan waited = _run.Terminal.Time.GetElapsedTime(began) * 1.1;
+            TimeSpan timeout =
+                waited >= _run.LongTimeout ? _run.LongTimeout
+                : waited >= _run.WriteTimeout ? _run.WriteTimeout
+                : _run.Timeout;
             LeaderlessView? seen = FailureMap.NeedsClusterState(thrown)
                 ? (await LeaderlessQuery.QueryAsync(_run, cancellation))?.View
                 : null;
-            if (FailureMap.Of(thrown, kind, _run.Seeds, _run.Timeout, seen) is { } failure)
+            if (FailureMap.Of(thrown, kind, _run.Seeds, timeout, seen) is { } failure)
             {
                 failure = FailureMap.WithConnectAdvice(
                     failure,

@@ -64,7 +64,9 @@ internal sealed class Globals
     internal Option<string?> Timeout { get; } =
         new("--timeout")
         {
-            Description = "Timeout for the whole command, such as 500ms, 5s or 1m (default 5s, or GRAFT_TIMEOUT)",
+            Description =
+                "Timeout for the whole command, such as 500ms, 5s or 1m (or GRAFT_TIMEOUT). Default: "
+                + "5s, or 10s for a SQL write and 10m while the leader executes it",
             HelpName = "time",
             Recursive = true,
         };

@@ -12,6 +12,14 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
     // Allow slow transactions, as a local file does. If this process exits, the node keeps the transaction this long.
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
 
+    // ADO.NET's default timeout must not override a shorter limit of the cluster.
+    private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(30);
+
+    public TimeSpan TimeLimit =>
+        Timeout <= UsualTimeout ? TimeSpan.Zero
+        : Timeout < WriteAllowance.TimeMax ? Timeout
+        : WriteAllowance.TimeMax;
+
     internal TimeSpan Timeout { get; set; } = GraftClient.TimeoutMax;
 
     public async ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation)

@@ -33,7 +33,8 @@ internal sealed partial class DataApi
         var request = new SqlRequest([new SqlStatement(counters.RewriteScript(text))])
         {
             AllOrNothing = true,
-            StepBudget = budget,
+            StepBudget = Math.Min(budget, SqlRequest.StepBudgetMax),
+            TimeLimit = WriteAllowance.TimeOf(budget),
             Sender = exchange.Caller.Sender,
         };
         await RespondToLoadAsync(
@@ -242,9 +243,5 @@ internal sealed partial class DataApi
     }
 
     private static long LoadBudgetOf(RequestContext exchange) =>
-        exchange.Parameters.Has("time_limit")
-            ? throw new RequestRefusedException(
-                "a load doesn't support time_limit; raise the cluster setting write-time-limit instead"
-            )
-            : BudgetOf(exchange, LoadSteps);
+        WriteAllowance.Encode(BudgetOf(exchange, LoadSteps), exchange.Parameters.TimeLimit());
 }

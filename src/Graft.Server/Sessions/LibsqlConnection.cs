@@ -28,7 +28,8 @@ internal sealed class LibsqlConnection(
 
     public bool MayClose { get; set; }
 
-    public PortableState? Portable => IsAutocommit && _missingCopies.IsEmpty ? PortableState.Of(Memory) : null;
+    public PortableState? Portable =>
+        IsAutocommit && _missingCopies.IsEmpty && Memory.TimeLimit == TimeSpan.Zero ? PortableState.Of(Memory) : null;
 
     /// <summary>Accounts for the temporary objects; null for no limit.</summary>
     internal TemporaryMemoryLease? TemporaryLease { get; init; }

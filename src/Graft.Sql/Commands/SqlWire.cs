@@ -216,7 +216,7 @@ public static class SqlWire
                     isCheap = head.IsCheap;
                     return head.StepBudget;
                 case SqlCommandKind.LoadRun:
-                    return Upload.ReadRun(body).StepBudget;
+                    return Math.Min(Upload.ReadRun(body).StepBudget, SqlRequest.StepBudgetMax);
                 case SqlCommandKind.PartsEnd:
                     parts = new LogIndex((ulong)CommandParts.ReadEnd(body));
                     return 0;

@@ -42,19 +42,26 @@ internal readonly record struct Upload(ReadOnlyMemory<byte> Hash, long Size, lon
     }
 
     /// <summary>Encodes the final command of a SQL script upload, which runs the script.</summary>
+    /// <remarks>The budget may come from <see cref="WriteAllowance.Encode"/> if the cluster has a time limit.</remarks>
     internal static byte[] EncodeRun(ReadOnlySpan<byte> hash, long stepBudget)
     {
         using SqlByteWriter writer = Begin(SqlCommandKind.LoadRun, hash);
-        writer.WriteNumber(1 + ((Math.Min(stepBudget, SqlRequest.StepBudgetMax) - 1) / SqlFormat.StepsPerUnit));
+        writer.WriteNumber(
+            1 + ((WriteAllowance.Encode(stepBudget, WriteAllowance.TimeOf(stepBudget)) - 1) / SqlFormat.StepsPerUnit)
+        );
         return writer.Written.ToArray();
     }
 
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
-    internal static (ReadOnlyMemory<byte> Hash, long StepBudget) ReadRun(ReadOnlyMemory<byte> body)
+    internal static (ReadOnlyMemory<byte> Hash, long StepBudget) ReadRun(
+        ReadOnlyMemory<byte> body,
+        bool allowsTime = true
+    )
     {
         var reader = new SqlByteReader(body);
         ReadOnlyMemory<byte> hash = ReadHash(ref reader);
-        long units = reader.ReadNumber("a step budget", 1, SqlRequest.StepBudgetMax / SqlFormat.StepsPerUnit);
+        long max = WriteAllowance.Encode(SqlRequest.StepBudgetMax, allowsTime ? WriteAllowance.TimeMax : default);
+        long units = reader.ReadNumber("a step budget", 1, max / SqlFormat.StepsPerUnit);
         reader.ExpectEnd();
         return (hash, units * SqlFormat.StepsPerUnit);
     }

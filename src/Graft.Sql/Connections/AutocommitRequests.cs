@@ -116,15 +116,31 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
             : response.Slice(pragmas.Length, statements.Count);
     }
 
-    // The maximum step budget queues a request with the other expensive writes, so try the default budget first.
+    // Asking for more steps or time queues a request with the other expensive writes, so try the default budget first.
+    // Only the pragma announces a long write, whereas a long timeout often applies to all of a client's writes.
     private async ValueTask<SqlResponse> SendAsync(SqlRequest request, CancellationToken cancellation)
     {
-        SqlAnswer answer = await backend.WriteAsync(request, cancellation);
+        SqlRequest first =
+            memory.TimeLimit > TimeSpan.Zero ? Extended()
+            : backend.TimeLimit > TimeSpan.Zero
+                ? request with
+                {
+                    StepBudget = WriteAllowance.Enforced(request.StepBudget),
+                }
+            : request;
+        SqlAnswer answer = await backend.WriteAsync(first, cancellation);
         return new SqlResponse(
-            answer.Refusal is { Code: ResultCode.Interrupt }
-                ? await backend.WriteAsync(request with { StepBudget = SqlRequest.StepBudgetMax }, cancellation)
+            answer.Refusal is { Code: ResultCode.Interrupt } && first.TimeLimit == TimeSpan.Zero
+                ? await backend.WriteAsync(Extended(), cancellation)
                 : answer
         );
+
+        SqlRequest Extended() =>
+            request with
+            {
+                StepBudget = SqlRequest.StepBudgetMax,
+                TimeLimit = memory.TimeLimitFor(backend),
+            };
     }
 
     // An interactive transaction can return a larger result than the log allows.

@@ -21,6 +21,9 @@ internal sealed class ConnectionMemory
         set => State = value == State.Pragmas ? State : State with { Pragmas = value };
     }
 
+    /// <summary>The value of <see cref="TimeLimitPragma"/>.</summary>
+    internal TimeSpan TimeLimit { get; set; }
+
     /// <summary>What follows the next commit, which determines the fate of large temporary objects.</summary>
     internal ConnectionFuture Future { get; set; }
 
@@ -38,6 +41,9 @@ internal sealed class ConnectionMemory
 
     /// <summary>Whether the connection has run an <c>INSERT</c>.</summary>
     internal bool HasInserted { get; private set; }
+
+    /// <summary>Returns the time that the next write or transaction asks for; zero for the cluster's limit.</summary>
+    internal TimeSpan TimeLimitFor(ISqlBackend backend) => TimeLimit > TimeSpan.Zero ? TimeLimit : backend.TimeLimit;
 
     /// <summary>Returns the error for statements that the state forbids, or that need a lost part of it.</summary>
     internal SqlFailure? Validate(IReadOnlyList<ConnectionStatement> statements)

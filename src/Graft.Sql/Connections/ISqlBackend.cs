@@ -9,6 +9,9 @@ internal interface ISqlBackend
     /// <summary>The text that precedes the message of a transaction conflict.</summary>
     string ConflictPrefix => "";
 
+    /// <inheritdoc cref="SqlRequest.TimeLimit"/>
+    TimeSpan TimeLimit => TimeSpan.Zero;
+
     /// <summary>Runs read-only statements. Only a streamed response may have several chunks.</summary>
     ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation);
 

@@ -227,6 +227,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
             ForeignKeysOff = memory.Pragmas.HasFlag(PragmaFlags.ForeignKeysOff),
             IsDeferred = true,
             StepBudget = SqlRequest.StepBudgetMax,
+            TimeLimit = memory.TimeLimitFor(backend),
         };
 
     private async ValueTask<SqlResponse> RunAsync(

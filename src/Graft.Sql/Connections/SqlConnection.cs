@@ -208,7 +208,7 @@ internal sealed class SqlConnection(ISqlBackend backend, ConnectionMemory memory
             return SqlResponse.Of(value);
         }
 
-        if (memory.Validate(statements) is { } failure)
+        if ((memory.Validate(statements) ?? TimeLimitPragma.Apply(memory, ref statements)) is { } failure)
         {
             return SqlResponse.Of(failure);
         }

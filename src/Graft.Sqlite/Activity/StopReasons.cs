@@ -17,6 +17,7 @@ internal static class StopReasons
             ResultCode.Abort,
             $"the request was stopped because it kept other writes waiting for {ClusterSetting.Format(limit)}; "
                 + $"do less in one request, raise the cluster setting {ClusterSetting.WriteTimeLimit.Key}, or ask for "
-                + "more time (graft command --time-limit, or time_limit over HTTP). Nothing was applied"
+                + "more time (graft command --time-limit, time_limit over HTTP, CommandTimeout in ADO.NET, or "
+                + "PRAGMA write_time_limit in a libSQL client). Nothing was applied"
         );
 }

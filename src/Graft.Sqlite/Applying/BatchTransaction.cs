@@ -341,7 +341,7 @@ internal sealed partial class BatchTransaction(
     // This command is the only entry in its batch, so it never causes other entries to be replayed.
     private byte[] RunLoaded(ReadOnlyMemory<byte> body, in AppliedAt at)
     {
-        (ReadOnlyMemory<byte> hash, long stepBudget) = Upload.ReadRun(body);
+        (ReadOnlyMemory<byte> hash, long stepBudget) = Upload.ReadRun(body, allowsTime: session.Limits.IsTimed);
         Open();
         if (loads.WhyNotRun(hash, at) is { } error)
         {

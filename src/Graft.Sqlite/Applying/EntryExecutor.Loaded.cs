@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 internal sealed partial class EntryExecutor
 {
     /// <summary>Runs the uploaded script atomically.</summary>
-    /// <param name="stepBudget">The step budget.</param>
+    /// <param name="stepBudget">The output of <see cref="WriteAllowance.Encode"/>.</param>
     /// <param name="at">The timestamp and seed.</param>
     /// <param name="skipped">Statements of the script that rolled back the transaction in earlier attempts.</param>
     /// <exception cref="SqliteException">An error local to this node. The state is now unknown.</exception>
@@ -13,9 +13,12 @@ internal sealed partial class EntryExecutor
         _head = new SqlCommandHead(
             AllOrNothing: true,
             BindStrictly: false,
-            stepBudget,
+            Math.Min(stepBudget, SqlRequest.StepBudgetMax),
             SqlFormat.CommandAnswerBytesMax
-        );
+        )
+        {
+            TimeLimit = WriteAllowance.TimeOf(stepBudget),
+        };
         _binder.Clear();
         return RunToEnd(default, isLoaded: true, at, skipped);
     }

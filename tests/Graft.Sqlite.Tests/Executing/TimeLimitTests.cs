@@ -63,6 +63,20 @@ public sealed class TimeLimitTests
     }
 
     [Fact]
+    public async Task An_uploaded_script_can_ask_for_more_time()
+    {
+        await using TestDatabase database = await OpenAsync();
+        var limit = TimeSpan.FromSeconds(90);
+        long budget = WriteAllowance.Encode(SqlRequest.StepBudgetMax, limit);
+        Task<SqlAnswer> load = Task.Run(() => LoadedTextTests.RunAsync(database, NameText.Bytes(Endless), 100, budget));
+
+        database.Machine.Activity.SetQueuedWrites(true);
+        await Poll.UntilAsync(() => Advance(30) && load.IsCompleted);
+
+        Assert.Equal(StopReasons.TimeLimit(limit), (await load).Refusal);
+    }
+
+    [Fact]
     public async Task The_setting_replaces_the_standard_budgets_of_writes_and_transactions()
     {
         await using TestDatabase database = await OpenAsync();
