@@ -148,6 +148,10 @@ public sealed partial class SqliteStateMachine
                     + "take the backup from a follower."
             );
         }
+        catch (Exception exception) when (MemoryScope.IsShortage(exception))
+        {
+            throw new QueryFailedException(new SqliteException(ResultCode.TooBig, MemoryErrors.Backup));
+        }
         catch (SqliteException exception)
         {
             throw new QueryFailedException(exception);

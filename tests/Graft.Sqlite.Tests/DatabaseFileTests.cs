@@ -220,6 +220,31 @@ public sealed class DatabaseFileTests : IDisposable
     }
 
     [Fact]
+    public void A_dump_writes_large_values_in_pieces_of_whole_characters()
+    {
+        string value = string.Concat(Enumerable.Repeat("€€''", 50_000));
+        string insert = $"INSERT INTO \"t\" VALUES(1,'{value}',X'{new string('8', 400_000)}');";
+        using SqliteConnection connection = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            PathOf("large"),
+            OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+            vfs: null
+        );
+        connection.Execute($"CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); {insert}");
+        var piece = new ArrayBufferWriter<byte>();
+        var dump = new StringBuilder();
+
+        foreach (bool _ in new SqlDump(connection, [], piece).Write())
+        {
+            dump.Append(Encoding.UTF8.GetString(piece.WrittenSpan));
+            piece.ResetWrittenCount();
+        }
+
+        Assert.Contains(insert, dump.ToString(), StringComparison.Ordinal);
+        Assert.InRange(piece.Capacity, 0, 100_000);
+    }
+
+    [Fact]
     public void Corrupt_and_non_database_files_are_reported()
     {
         File.WriteAllText(PathOf("text"), new string('x', 5000));

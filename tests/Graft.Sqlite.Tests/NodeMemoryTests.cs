@@ -43,6 +43,18 @@ public sealed class NodeMemoryTests
     }
 
     [Fact]
+    public async Task The_memory_of_a_write_is_counted_in_both_replication_modes()
+    {
+        await using TestDatabase database = await OpenAsync();
+        long before = _memory.Used;
+
+        // The writer's schema keeps the default value.
+        await database.ExecuteAsync($"CREATE TABLE u(a DEFAULT '{new string('x', 100_000)}')");
+
+        Assert.InRange(_memory.Used - before, 100_000, long.MaxValue);
+    }
+
+    [Fact]
     public async Task Writes_have_room_while_queries_hold_all_that_they_may()
     {
         await using TestDatabase database = await OpenAsync();

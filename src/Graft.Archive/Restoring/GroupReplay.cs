@@ -49,6 +49,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>Receives the evidence for an undo, if that is the purpose of the replay.</summary>
     internal WriteHistory? History { get; init; }
 
+    /// <summary>The budget of the node that runs the replay; null for no limit.</summary>
+    internal SqliteMemory? Memory { get; init; }
+
     /// <summary>Creates the state machine in a given directory, if the group's state isn't a SQL database.</summary>
     internal Func<string, IStateMachine>? CreateMachine { get; init; }
 
@@ -312,6 +315,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                         Library = library,
                         DigestBytesPerSecond = DigestBytesPerSecond,
                         Observer = History,
+                        Memory = Memory,
                     }
                 );
             var context = new MachineContext(source.Cluster, new NodeId(1), source.Group);

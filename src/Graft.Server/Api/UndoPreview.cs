@@ -120,6 +120,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         )
         {
             History = history,
+            Memory = cluster.Options.SqliteMemory,
         };
         MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
         var later = new HistoryReplay(replay, history, cluster.Group.Members.Epoch, TimeProvider.System);
@@ -149,6 +150,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         {
             Library = cluster.Options.SqliteLibrary,
             RowsMax = RowsMax,
+            Memory = cluster.Options.SqliteMemory,
             History = history,
         };
         await using (FileStream current = File.Create(request.Current))

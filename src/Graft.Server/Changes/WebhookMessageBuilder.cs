@@ -19,7 +19,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
     private const int ReleasedBytes = 512 << 10;
     private const int BytesMin = 1 << 10;
 
-    private ArrayBufferWriter<byte> _changes = new();
+    private MeteredBuffer _changes = new();
     private long _part;
 
     // The number of changes in the earlier parts, and in the current one.
@@ -33,7 +33,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
     /// <summary>Starts a copy, which replaces an unfinished transaction or copy.</summary>
     internal void BeginCopy()
     {
-        (_changes, _part, _first, _count) = (new ArrayBufferWriter<byte>(), 0, 0, 0);
+        (_changes, _part, _first, _count) = (new MeteredBuffer(), 0, 0, 0);
         _copy = RandomNumberGenerator.GetHexString(16, lowercase: true);
     }
 
@@ -45,14 +45,23 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
             return Finish(change, isLast: true);
         }
 
-        var item = new ArrayBufferWriter<byte>();
+        var item = new MeteredBuffer();
         ChangeJson.Write(new GoJson(item), change, ValueEncoding.Lossless);
         WebhookMessage? full =
             _changes.WrittenCount > 0 && _changes.WrittenCount + item.WrittenCount >= BytesMax(change.Position)
                 ? Finish(change, isLast: false)
                 : null;
-        _changes.Write(_changes.WrittenCount > 0 ? ","u8 : []);
-        _changes.Write(item.WrittenSpan);
+        if (_changes.WrittenCount == 0)
+        {
+            // A large change is always the first of its part, and isn't copied.
+            _changes = item;
+        }
+        else
+        {
+            _changes.Write(","u8);
+            _changes.Write(item.WrittenMemory.Span);
+        }
+
         (_count, _table) = (_count + 1, change.Table);
         return full;
     }
@@ -99,7 +108,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
 
     private WebhookMessage? Finish(RowChange change, bool isLast)
     {
-        var body = new ArrayBufferWriter<byte>(_changes.WrittenCount + 256);
+        var body = new MeteredBuffer(_changes.WrittenCount + 1024);
         var json = new GoJson(body);
         json.BeginObject();
         ChangeJson.WriteText(json, "type", "graft.transaction");
@@ -124,7 +133,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
         json.Boolean(isLast);
         json.Name("changes");
         json.BeginArray();
-        body.Write(_changes.WrittenSpan);
+        body.Write(_changes.WrittenMemory.Span);
         json.EndArray();
         json.EndObject();
         json.EndObject();
@@ -136,7 +145,7 @@ internal sealed class WebhookMessageBuilder(Webhook webhook)
         };
         bool wasAccepted = _copy is null && change.Position == webhook.SplitAt.Position && _part < webhook.SplitAt.Part;
         (_part, _first, _copy) = isLast ? (0, 0, null) : (_part + 1, _first + _count, _copy);
-        (_changes, _count) = (new ArrayBufferWriter<byte>(), 0);
+        (_changes, _count) = (new MeteredBuffer(), 0);
         return wasAccepted ? null : message;
     }
 }

@@ -20,6 +20,9 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
     private WebhookProgress _progress = webhook.Progress;
     private Webhook? _nextRevision;
 
+    // The position of the change that was last added to a message.
+    private long _encoding;
+
     internal Webhook Webhook => webhook;
 
     /// <summary>The current progress, which may be ahead of the replicated progress. Thread-safe.</summary>
@@ -45,15 +48,13 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
     {
         try
         {
-            var options = new ChangeStreamOptions
+            (TimeSpan backoff, long position) = (BackoffMin, -1);
+            while (!await TrySendAllAsync(subscribe, cancellation))
             {
-                From = Progress.NeedsCopy ? null : Progress.Position,
-                IncludeRows = webhook.IncludesRows,
-                Tables = webhook.Tables,
-                AllowsMissingTables = true,
-            };
-            await using ChangeSubscription subscription = subscribe(options);
-            await SendAllAsync(subscription, cancellation);
+                backoff = position == Progress.Position ? Min(backoff * 2, BackoffMax) : BackoffMin;
+                position = Progress.Position;
+                await Task.Delay(backoff, time, cancellation);
+            }
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
@@ -102,6 +103,36 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
         };
     }
 
+    // Returns false after a lack of memory. The next attempt repeats the transaction, as a new leader would.
+    private async Task<bool> TrySendAllAsync(
+        Func<ChangeStreamOptions, ChangeSubscription> subscribe,
+        CancellationToken cancellation
+    )
+    {
+        var options = new ChangeStreamOptions
+        {
+            From = Progress.NeedsCopy ? null : Progress.Position,
+            IncludeRows = webhook.IncludesRows,
+            Tables = webhook.Tables,
+            AllowsMissingTables = true,
+        };
+        try
+        {
+            await using ChangeSubscription subscription = subscribe(options);
+            await SendAllAsync(subscription, cancellation);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            Fail(
+                "the message needs more memory than is available; give the leader more memory (--memory)",
+                failedPosition: _encoding > Progress.Position ? _encoding : 0,
+                isFinal: false
+            );
+            return false;
+        }
+    }
+
     private async Task SendAllAsync(ChangeSubscription subscription, CancellationToken cancellation)
     {
         var messages = new WebhookMessageBuilder(webhook);
@@ -121,6 +152,7 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
                     messages.BeginCopy();
                 }
 
+                _encoding = change.Position;
                 if (messages.Add(change) is { } message)
                 {
                     // A copy has the time of the last write, which says nothing about the lag.

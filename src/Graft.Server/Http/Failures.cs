@@ -12,6 +12,10 @@ namespace Graft.Server;
 /// </remarks>
 internal static class Failures
 {
+    internal const string OutOfMemory =
+        "the request or its response needs more memory than is available. If it contains writes, check whether "
+        + $"they were applied. Then send or select less data at a time, {MemoryErrors.Advice}";
+
     internal const string Outcome = "X-Graft-Outcome";
     internal const string Rejected = "rejected";
     private const string Unknown = "unknown";
@@ -93,11 +97,7 @@ internal static class Failures
         EndConnection(context);
         SetUnknown(context);
         context.Response.StatusCode = StatusCodes.Status500InternalServerError;
-        return HttpText.WriteAsync(
-            context,
-            "the request or its response needs more memory than is available. If it contains writes, check whether "
-                + $"they were applied. Then send or select less data at a time, {MemoryErrors.Advice}"
-        );
+        return HttpText.WriteAsync(context, OutOfMemory);
     }
 
     /// <summary>Marks the response of a timed-out write to show that the write may still take effect.</summary>

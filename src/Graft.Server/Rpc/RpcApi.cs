@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
@@ -97,7 +96,7 @@ internal sealed class RpcApi(
                 new WriteId(default, request.Session, request.Number),
                 RpcCall.TimeoutOf(exchange.Request)
             );
-            var body = new ArrayBufferWriter<byte>();
+            var body = new MeteredBuffer();
             if (outcome.Answer is { } answer)
             {
                 new AnswerWriter(body, new AnswerForm()).Write(answer, statements: null, isAllOrNothing: false);
@@ -223,7 +222,7 @@ internal sealed class RpcApi(
         await serve(inner);
         await context.Response.BodyWriter.FlushAsync(exchange.Aborted);
         _ = ulong.TryParse(context.Response.Headers["X-Graft-Index"], CultureInfo.InvariantCulture, out ulong index);
-        return (index, UnsafeByteOperations.UnsafeWrap(((MemoryStream)context.Response.Body).ToArray()));
+        return (index, UnsafeByteOperations.UnsafeWrap(((ResponseBody)context.Response.Body).Buffer.WrittenMemory));
     }
 
     private static DefaultHttpContext ContextOf(RequestContext exchange, ReadOnlyMemory<byte> body)
@@ -236,7 +235,7 @@ internal sealed class RpcApi(
         context.Request.Body = MemoryMarshal.TryGetArray(body, out ArraySegment<byte> bytes)
             ? new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false)
             : new MemoryStream(body.ToArray(), writable: false);
-        context.Response.Body = new MemoryStream();
+        context.Response.Body = new ResponseBody();
         return context;
     }
 

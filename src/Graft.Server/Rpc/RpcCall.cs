@@ -58,6 +58,10 @@ internal static class RpcCall
             await message.SendAsync(exchange.Response.BodyWriter, exchange.Aborted);
             exchange.Response.AppendTrailer("grpc-status", "0");
         }
+        catch (OutOfMemoryException) when (!exchange.Response.HasStarted)
+        {
+            WriteStatus(exchange.Response, new RpcException(new Status(StatusCode.Unknown, Failures.OutOfMemory)));
+        }
         catch (InvalidProtocolBufferException malformed)
         {
             string text = $"the request message does not match graft.proto: {malformed.Message}";

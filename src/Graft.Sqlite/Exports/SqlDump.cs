@@ -45,7 +45,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         return only.FirstOrDefault(name => !known.Contains(RawText.Key(RawText.From(name))));
     }
 
-    /// <summary>Writes the dump, about one statement per iteration.</summary>
+    /// <summary>Writes the dump, at most a few statements or a piece of one value per iteration.</summary>
     /// <exception cref="KeyNotFoundException">
     /// On the first iteration: a requested table or view does not exist.
     /// </exception>
@@ -71,7 +71,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             Statement(table.Sql);
             yield return true;
             using TableRows rows = TableRows.Of(connection, table);
-            while (rows.WriteNext(output))
+            foreach (bool _ in rows.Write(output))
             {
                 yield return true;
             }
@@ -121,7 +121,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             else
             {
                 using TableRows rows = TableRows.Of(connection, table);
-                while (rows.WriteNext(output))
+                foreach (bool _ in rows.Write(output))
                 {
                     yield return true;
                 }

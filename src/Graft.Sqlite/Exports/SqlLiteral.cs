@@ -17,38 +17,26 @@ internal static class SqlLiteral
             SqlValueKind.Integer => row.Integer(column).ToString(CultureInfo.InvariantCulture),
             SqlValueKind.Real => Of(row.Real(column)),
             SqlValueKind.Text when IsPlain(row.Bytes(column)) => Of(Encoding.Latin1.GetString(row.Bytes(column))),
-            SqlValueKind.Text => AsBytes(row.Bytes(column)),
-            SqlValueKind.Blob => $"X'{Convert.ToHexString(row.Bytes(column))}'",
+            SqlValueKind.Text => LiteralForm.HexText.Format(row.Bytes(column)),
+            SqlValueKind.Blob => LiteralForm.Blob.Format(row.Bytes(column)),
             _ => "NULL",
         };
 
-    /// <summary>Formats a column value as a raw SQL expression for a script that a shell may run.</summary>
-    internal static string ForScript(SqliteStatement row, int column) =>
-        row.Type(column) == SqlValueKind.Text ? WithoutReturns(row.Bytes(column)) : Of(row, column);
-
-    /// <summary>Formats a value for such a script, as an ordinary string.</summary>
+    /// <summary>Formats a value for a script that a shell may run, as an ordinary string.</summary>
     internal static string ForScript(SqlValue value) =>
         value.Kind switch
         {
             SqlValueKind.Real => Of(value.Real),
-            SqlValueKind.Text => RawText.Readable(WithoutReturns(value.Bytes.Span)),
+            SqlValueKind.Text => RawText.Readable(FormOf(value.Bytes.Span).Format(value.Bytes.Span)),
             _ => value.ToString(),
         };
 
-    // A shell reads a script line by line, and drops carriage returns.
-    private static string WithoutReturns(ReadOnlySpan<byte> text)
-    {
-        bool hasReturn = text.Contains((byte)'\r');
-        if (!IsPlain(text) || (hasReturn && text.IndexOf(@"\r"u8) >= 0))
-        {
-            return AsBytes(text);
-        }
-
-        string quoted = Of(Encoding.Latin1.GetString(text));
-        return hasReturn ? $@"replace({quoted.Replace("\r", @"\r", StringComparison.Ordinal)},'\r',char(13))" : quoted;
-    }
-
-    private static string AsBytes(ReadOnlySpan<byte> text) => $"CAST(X'{Convert.ToHexString(text)}' AS TEXT)";
+    /// <summary>Chooses the form of a text in such a script. A shell drops carriage returns.</summary>
+    internal static LiteralForm FormOf(ReadOnlySpan<byte> text) =>
+        !IsPlain(text) ? LiteralForm.HexText
+        : !text.Contains((byte)'\r') ? LiteralForm.Text
+        : text.IndexOf(@"\r"u8) >= 0 ? LiteralForm.HexText
+        : LiteralForm.TextWithReturns;
 
     // SQL text ends at a NUL, and a program that reads the dump may reject or replace invalid UTF-8.
     private static bool IsPlain(ReadOnlySpan<byte> text) => !text.Contains((byte)0) && Utf8.IsValid(text);

@@ -5,6 +5,8 @@ namespace Graft.Sqlite;
 /// <summary>Writes the rows of a table as INSERT statements.</summary>
 internal sealed class TableRows : IDisposable
 {
+    private const int PieceBytes = 16 << 10;
+
     private static readonly string[] RowIdNames = ["rowid", "_rowid_", "oid"];
 
     private readonly string _insert;
@@ -58,24 +60,51 @@ internal sealed class TableRows : IDisposable
         }
     }
 
-    /// <summary>Writes the next row. Returns false if there are no more.</summary>
+    /// <summary>Writes the rows. Yields after each row and each piece of a value, so the output can be sent.</summary>
     /// <exception cref="SqliteException">The table cannot be read.</exception>
-    internal bool WriteNext(IBufferWriter<byte> output)
+    internal IEnumerable<bool> Write(IBufferWriter<byte> output)
     {
-        if (!_rows.StepOrThrow())
+        while (_rows.StepOrThrow())
         {
-            return false;
+            RawText.Write(output, _insert);
+            for (int column = 0; column < _rows.ColumnCount; column++)
+            {
+                RawText.Write(output, column == 0 ? "" : ",");
+                SqlValueKind kind = _rows.Type(column);
+                if (kind is not (SqlValueKind.Text or SqlValueKind.Blob))
+                {
+                    RawText.Write(output, SqlLiteral.Of(_rows, column));
+                    continue;
+                }
+
+                LiteralForm form =
+                    kind == SqlValueKind.Blob ? LiteralForm.Blob : SqlLiteral.FormOf(_rows.Bytes(column));
+                RawText.Write(output, form.Prefix);
+                for (int at = 0, length = _rows.Bytes(column).Length; at < length; )
+                {
+                    at += WritePiece(output, form, _rows.Bytes(column)[at..]);
+                    yield return true;
+                }
+
+                RawText.Write(output, form.Suffix);
+            }
+
+            RawText.Write(output, ");\n");
+            yield return true;
+        }
+    }
+
+    // A piece of text ends between two characters, because the caller may decode it.
+    private static int WritePiece(IBufferWriter<byte> output, LiteralForm form, ReadOnlySpan<byte> rest)
+    {
+        int length = Math.Min(rest.Length, PieceBytes);
+        while (!form.IsHex && length < rest.Length && (rest[length] & 0xC0) == 0x80)
+        {
+            length++;
         }
 
-        RawText.Write(output, _insert);
-        for (int column = 0; column < _rows.ColumnCount; column++)
-        {
-            RawText.Write(output, column == 0 ? "" : ",");
-            RawText.Write(output, SqlLiteral.ForScript(_rows, column));
-        }
-
-        RawText.Write(output, ");\n");
-        return true;
+        RawText.Write(output, form.Escape(rest[..length]));
+        return length;
     }
 
     private static bool IsLanguage(DumpedTable table, string column) =>

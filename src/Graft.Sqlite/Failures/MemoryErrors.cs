@@ -11,6 +11,12 @@ internal static class MemoryErrors
         "checking the database needs more memory than is available; drop generated columns and indexes that compute "
         + $"large values, {Advice}";
 
+    internal const string Backup = $"the backup needs more memory than is available; {Advice}";
+
+    internal const string Undo =
+        "the preview needs more memory than is available; run graft archive undo with --dry-run on another machine, "
+        + Advice;
+
     internal static SqlFailure Query { get; } =
         Of($"the query needs more memory than is available; select or aggregate less data at a time, {Advice}");
 

@@ -76,6 +76,12 @@ internal static unsafe class SqliteAllocator
             return null;
         }
 
+        if (counter == null && CommittedMemory.Current is { } memory)
+        {
+            memory.Charge(size);
+            counter = memory.Counter;
+        }
+
         Header* header = block == null ? null : (Header*)block - 1;
         try
         {

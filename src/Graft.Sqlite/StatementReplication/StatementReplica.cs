@@ -130,6 +130,7 @@ internal sealed class StatementReplica : IReplica
 
         bool ApplyShallow()
         {
+            using var charged = new CommittedMemory(_services.Memory);
             _guard.Run(() =>
             {
                 BatchTransaction transaction = Database.Batch;
@@ -149,6 +150,7 @@ internal sealed class StatementReplica : IReplica
         void ApplyRest() =>
             _guard.Run(() =>
             {
+                using var charged = new CommittedMemory(_services.Memory);
                 BatchTransaction transaction = Database.Batch;
                 _services.Transactions.RecordClock();
                 for (; applied < batch.Count; applied++)

@@ -11,7 +11,12 @@ internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, C
     internal const string After = "_after";
     internal const string Current = "main";
 
+    // A value becomes hexadecimal UTF-16, which is copied into a literal, a list of values and a statement.
+    private const int HeapBytesPerByte = 20;
+    private const int HeapBytesPerValue = 200;
+
     private long _retained;
+    private long _uncheckedBytes;
 
     /// <summary>Whether a deferred foreign key is violated.</summary>
     internal bool HasOpenForeignKeys => connection.HasOpenForeignKeys();
@@ -97,6 +102,7 @@ internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, C
         while (statement.StepOrThrow())
         {
             cancellationToken.ThrowIfCancellationRequested();
+            using HeapLimit.Reservation reservation = ReserveFor(statement);
             string[] values = new string[statement.ColumnCount];
             for (int column = 0; column < values.Length; column++)
             {
@@ -105,6 +111,20 @@ internal sealed class UndoDatabase(SqliteConnection connection, long bytesMax, C
 
             yield return values;
         }
+    }
+
+    // The plan keeps many small rows, so they count together.
+    private HeapLimit.Reservation ReserveFor(SqliteStatement row)
+    {
+        long bytes = _uncheckedBytes;
+        for (int column = 0; HeapLimit.OfThread is not null && column < row.ColumnCount; column++)
+        {
+            long length = row.Type(column) is SqlValueKind.Text or SqlValueKind.Blob ? row.Bytes(column).Length : 0;
+            bytes += HeapBytesPerValue + (HeapBytesPerByte * length);
+        }
+
+        _uncheckedBytes = bytes > HeapLimit.SmallBytesMax ? 0 : bytes;
+        return HeapLimit.ForStatement(bytes);
     }
 
     // SQLite's conversion from decimal can miss the nearest double. Scaling by powers of two is always exact.

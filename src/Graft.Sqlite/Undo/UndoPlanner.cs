@@ -81,9 +81,11 @@ internal sealed class UndoPlanner
         CancellationToken cancellationToken
     )
     {
+        using var scope = MemoryScope.Enter(request.Memory);
         try
         {
             SqliteLibrary library = SqliteLibrary.Load(request.Library);
+            library = scope is null ? library : MeteredLibraries.For(library);
             using SqliteConnection before = UndoDatabase.Open(library, request.Before);
             List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
             using SqliteConnection copy = UndoDatabase.Open(library, request.Current);
@@ -93,7 +95,13 @@ internal sealed class UndoPlanner
                     + $"ATTACH {PathOf(request.After)} AS {After};"
                     + $"PRAGMA foreign_keys={(request.EnforcesForeignKeys ? "ON" : "OFF")}; BEGIN"
             );
-            return work(database, tables);
+            T result = work(database, tables);
+            MemoryScope.ThrowIfRefused();
+            return result;
+        }
+        catch (Exception failed) when (scope is not null && (scope.WasRefused || MemoryScope.IsShortage(failed)))
+        {
+            throw new DatabaseFileException(MemoryErrors.Undo, failed);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException or UndoTooLargeException)
         {

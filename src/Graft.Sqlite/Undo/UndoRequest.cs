@@ -44,4 +44,7 @@ internal sealed record UndoRequest(
 
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
+
+    /// <summary>The budget of the node that plans a preview; null for no limit.</summary>
+    internal SqliteMemory? Memory { get; init; }
 }

@@ -99,6 +99,33 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    public async Task A_lack_of_memory_delays_a_webhook_without_suspending_it()
+    {
+        using var client = new WebhookClient([], TimeProvider.System);
+        using var stop = new CancellationTokenSource();
+        var clock = new HastyClock();
+        var sender = new WebhookSender(new Webhook("hook", "0", "", [], ""), client, clock, static () => { });
+        int attempts = 0;
+
+        await sender.RunAsync(Subscribe, stop.Token);
+
+        Assert.Equal([1, 2], clock.Waits.Select(static wait => wait.TotalSeconds));
+        Assert.Contains("needs more memory", sender.Progress.Error, StringComparison.Ordinal);
+        Assert.False(sender.Progress.IsSuspended);
+
+        ChangeSubscription Subscribe(ChangeStreamOptions _)
+        {
+            if (++attempts < 3)
+            {
+                new HeapLimit(0, static _ => 0).Reserve(1).Dispose();
+            }
+
+            stop.Cancel();
+            throw new OperationCanceledException();
+        }
+    }
+
+    [Fact]
     public async Task A_repeated_read_failure_is_reported_until_a_read_succeeds_and_catching_up_clears_the_lag()
     {
         using var client = new WebhookClient([], TimeProvider.System);

@@ -89,13 +89,14 @@ internal sealed unsafe class UndoFiles : IDisposable
 
     internal WriteHistory HistoryOf(ulong entry) => _histories[entry];
 
-    internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue)
+    internal UndoPlan Plan(ulong entry = 7, long bytesMax = long.MaxValue, SqliteMemory? memory = null)
     {
         using var script = new MemoryStream();
         UndoPlan plan = UndoPlanner.Plan(
             RequestFor(entry) with
             {
                 BytesMax = bytesMax,
+                Memory = memory,
             },
             script,
             TestContext.Current.CancellationToken

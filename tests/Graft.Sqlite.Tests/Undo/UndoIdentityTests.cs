@@ -170,6 +170,20 @@ public sealed class UndoIdentityTests
     }
 
     [Fact]
+    public void A_preview_that_exceeds_the_memory_budget_fails_and_returns_its_memory()
+    {
+        using UndoneWrite undone = UndoneWrite.Of("CREATE TABLE t(a); INSERT INTO t VALUES (1);", "DELETE FROM t;", "");
+        undone.Files.Live.Execute("INSERT INTO t VALUES (zeroblob(2000000))");
+        undone.Files.Mistake(() => undone.Files.Live.Execute("DELETE FROM t"), entry: 9);
+
+        // SQLite's share of this budget is 2 MiB.
+        var memory = new SqliteMemory(new MemoryShares(166 << 20));
+        DatabaseFileException error = Assert.Throws<DatabaseFileException>(() => undone.Files.Plan(9, memory: memory));
+
+        Assert.Equal((MemoryErrors.Undo, 0), (error.Message, memory.Used));
+    }
+
+    [Fact]
     public void A_virtual_table_is_not_written_from_a_table_whose_write_is_suspended()
     {
         using UndoneWrite undone = UndoneWrite.Of(
