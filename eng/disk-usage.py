@@ -2,8 +2,8 @@
 """Measures the disk usage of real nodes, each on its own tmpfs. Needs root, and memory for the disks.
 
 Loads a database, overwrites its rows, takes a backup, and restarts a follower that has missed a pass. No write is
-retried. Prints the peak usage of each phase, and exits with 1 if a write fails. The results are in
-docs/reference/platforms.md.
+retried until --fill has filled the disk. Prints the peak usage of each phase, and exits with 1 if a write fails. The
+results are in docs/reference/platforms.md.
 """
 
 import argparse
@@ -154,9 +154,14 @@ class Cluster:
                 size += 1
         except Refused as refusal:
             print(f"full at {size} MiB: {refusal}")
+        try:
+            self.write("UPDATE t SET v = randomblob(4000) WHERE id % 2")
+        except Refused as refusal:
+            print(f"large update: {refusal}")
         for first in range(0, 32 * ROWS_PER_MIB, ROWS_PER_MIB):
-            self.write("DELETE FROM t WHERE id > ? AND id <= ?", first, first + ROWS_PER_MIB)
+            wait_for(lambda: self.write("DELETE FROM t WHERE id > ? AND id <= ?", first, first + ROWS_PER_MIB))
         wait_for(lambda: self.write(insert(1)))
+        self.overwrite(2)
 
     @contextlib.contextmanager
     def phase(self, name):

@@ -443,6 +443,9 @@ internal sealed partial class DatabaseGuard
         {
             // The frame may still contain the same page from an earlier WAL generation, and would then be valid.
             _wal.Erase(frame);
+
+            // SQLite rolls back without reading these frames (sqlite3WalUndo in wal.c), but would keep their space.
+            _files.Truncate(FileRole.Wal, _wal.OffsetOf(_ledger.LastFrame + 1));
             _reports.Fail(commit.Call);
         }
     }

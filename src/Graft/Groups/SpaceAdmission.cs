@@ -66,7 +66,10 @@ internal sealed class SpaceAdmission(
         bool isOpaque = budget.StateBytes == 0;
         long growth = applier.OnDisk?.GrowthOf(write.Command) ?? write.Command.Length;
         long ahead = isOpaque ? 0 : appended.Bytes + _batchBytes;
-        var need = new SpaceNeed(0, growth == 0 ? 0 : budget.SnapshotBytes + ahead + growth, 0);
+
+        // Commands that overwrite pages pass the size limit, but take space in the log, when staged and in the journal.
+        long written = !isOpaque && applier.OnDisk is { KnowsGrowth: true } ? 3L * write.Command.Length : 0;
+        var need = new SpaceNeed(written, growth == 0 ? 0 : budget.SnapshotBytes + ahead + growth, 0);
         if (!TryAdmit(need, space.Report(now), write.Command, isBehindOthers: ahead > 0, now, out rejection))
         {
             return false;

@@ -47,6 +47,25 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    public void A_refused_commit_returns_its_space_in_the_WAL()
+    {
+        using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
+        node.Ask("pragma cache_size=10");
+        node.Ask("create table t(a)");
+        node.IsRefusing = true;
+
+        Assert.Equal("disk I/O error", node.Ask("insert into t values(zeroblob(500000))"));
+
+        Assert.InRange(new FileInfo($"{_folder.Database}-wal").Length, 0, 100_000);
+        node.IsRefusing = false;
+        node.Ask("insert into t values(2)");
+        Assert.Equal("[(2,)]", node.Ask("select * from t"));
+        node.EndInput();
+        Assert.Equal(0, node.WaitForExit());
+        _folder.AssertCopied();
+    }
+
+    [Fact]
     public void A_commit_whose_process_dies_before_the_decision_is_undone_when_others_write()
     {
         using NodeDouble node = _folder.Start(
