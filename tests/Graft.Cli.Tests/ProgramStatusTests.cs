@@ -37,7 +37,11 @@ public sealed class ProgramStatusTests
         StatusCheck aside = Check(up, Standby with { ProgramUnreplicatedFiles = 1 }, Standby);
 
         Assert.Equal((false, true), (failing.HasPassed, aside.HasPassed));
-        Assert.StartsWith("CRITICAL application-files-failing", failing.Summary, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "CRITICAL application-files-failing: 2/2 voters up, tolerates 0 failures; The disk is full",
+            failing.Summary,
+            StringComparison.Ordinal
+        );
         Assert.Equal($"{Healthy}; bob has 1 file with data that may not be replicated", aside.Summary);
     }
 

@@ -78,6 +78,7 @@ internal sealed record StatusCheck(bool HasPassed, string Summary)
         : condition.Kind == ApplicationRules.Aside ? condition.Reason
         : !condition.FailsCheck ? null
         : IsOfArchive(condition) && condition.State == ConditionState.Failing ? "the archive is failing"
+        : condition.Kind == ApplicationRules.Files ? condition.Remedy.TrimEnd('.')
         : IsOfApplication(condition)
         || QuorumRules.Kinds.Contains(condition.Kind)
         || condition.Kind == MemberRules.Down
