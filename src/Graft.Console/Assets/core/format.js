@@ -76,16 +76,22 @@ export function ago(time, now = Date.now()) {
         : `${span(Math.floor(seconds))} ago`;
 }
 
-/** @param {string | number | null | undefined} time A timestamp, in local time or UTC: 2026-01-31 14:03:07. */
+/** @param {string | number | null | undefined} time A timestamp, with its zone: 2026-01-31 14:03:07+01:00. */
 export function moment(time) {
   const text = shifted(time);
-  return text ? `${text.slice(0, 10)} ${text.slice(11, 19)}${zone.isUtc ? ' UTC' : ''}` : unknown;
+  return text ? `${text.slice(0, 10)} ${text.slice(11, 19)}${offset(time)}` : unknown;
 }
 
-/** @param {string | number | null | undefined} time The time of day: 14:03:07. @param {boolean} [withMilliseconds] */
+/** @param {string | number | null | undefined} time The time of day: 14:03:07Z. @param {boolean} [withMilliseconds] */
 export function clock(time, withMilliseconds = false) {
   const text = shifted(time).slice(11, withMilliseconds ? 23 : 19);
-  return text || unknown;
+  return text ? text + offset(time) : unknown;
+}
+
+/** @param {string | number | null | undefined} time The display zone at that time, as in RFC 3339: Z or +01:00. */
+export function offset(time) {
+  const minutes = zone.isUtc ? 0 : -new Date(parse(time)).getTimezoneOffset();
+  return minutes ? (minutes < 0 ? '-' : '+') + new Date(Math.abs(minutes) * 60000).toISOString().slice(11, 16) : 'Z';
 }
 
 /** @param {number} number @param {string} one @param {string} [many] `1 entry`, `2 entries`. */

@@ -3,7 +3,7 @@
 // duration.
 
 import { h } from '../core/dom.js';
-import { clock, moment, nodeName, shortId, span } from '../core/format.js';
+import { clock, moment, nodeName, offset, shortId, span } from '../core/format.js';
 import { has, member } from '../core/live.js';
 import { to } from '../core/router.js';
 
@@ -114,7 +114,7 @@ export function lanes(all, nodes) {
         all.filter(reign => reign.leader === id || reign.leader === null).map(reign => bar(reign, place)),
       ),
     ]),
-    h('span.lane-name', { key: 'axis name' }),
+    h('span.lane-name', { key: 'axis name' }, `UTC${offset(Date.now()).replace('Z', '')}`),
     h(
       'div.lane-axis',
       { key: 'axis' },

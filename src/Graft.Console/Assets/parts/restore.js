@@ -5,7 +5,7 @@ import { address, get, sentence } from '../core/api.js';
 import { command, notice } from '../core/blocks.js';
 import { ask } from '../core/dialog.js';
 import { h } from '../core/dom.js';
-import { moment, nodeName, plural, size } from '../core/format.js';
+import { nodeName, plural, size } from '../core/format.js';
 import { live, servingNode } from '../core/live.js';
 import { examine } from './given.js';
 
@@ -177,7 +177,7 @@ export function explain(failure, name) {
 
 /** @param {string} ending @returns {string} The file name for a backup taken now. */
 export function backupName(ending) {
-  return `graft-${moment(Date.now()).slice(0, 16).replace(' ', '-').replace(':', '')}.${ending}`;
+  return `graft-${new Date().toISOString().slice(0, 16).replace('T', '-').replace(':', '')}.${ending}`;
 }
 
 /** @param {string} text A response body from which to extract the error; the result is empty if there is none. */
