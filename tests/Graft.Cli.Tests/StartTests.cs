@@ -184,6 +184,7 @@ public sealed class StartTests
 
     [Theory]
     [InlineData("expected trace, debug, info, warn, error, none, found 'loud'", "start", "--log-level", "loud")]
+    [InlineData("--log-format: expected text or json, found 'xml'", "start", "--log-format", "xml")]
     [InlineData("--foreign-keys: expected on or off, found 'maybe'", "start", "--foreign-keys", "maybe")]
     [InlineData("--time-zone: unknown time zone 'Mars'", "start", "--time-zone", "Mars")]
     [InlineData("--time-zone: invalid time zone rule 'CET-1CEST'", "start", "--time-zone", "CET-1CEST")]

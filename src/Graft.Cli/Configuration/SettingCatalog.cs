@@ -450,6 +450,16 @@ internal static class SettingCatalog
         Use = SettingUse.Nodes,
         Default = "info",
     };
+    internal static readonly Setting LogFormat = new(
+        "log-format",
+        "GRAFT_LOG_FORMAT",
+        "--log-format",
+        "Log format: text or json"
+    )
+    {
+        Use = SettingUse.Nodes,
+        Default = "text",
+    };
     internal static readonly Setting Otlp = new(
         "otlp",
         "OTEL_EXPORTER_OTLP_ENDPOINT",
@@ -539,6 +549,7 @@ internal static class SettingCatalog
         ArchiveKey,
         ArchiveDays,
         LogLevel,
+        LogFormat,
         Otlp,
     ];
 

@@ -1,11 +1,15 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Graft.Cli;
 
 /// <summary>A logger that writes one line of text per event.</summary>
 internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel least, string category) : ILogger
 {
+    /// <summary>If set, receives the events instead of the writer.</summary>
+    internal JsonLog? Json { private get; init; }
+
     private bool IsFramework => category.StartsWith("Microsoft.", StringComparison.Ordinal);
 
     public IDisposable? BeginScope<TState>(TState state)
@@ -26,6 +30,12 @@ internal sealed class LineLogger(TextWriter writer, TimeProvider time, LogLevel 
         {
             // The framework's event IDs overlap with ours, and would lead to the wrong row of docs/reference/events.md.
             int id = IsFramework ? 0 : eventId.Id;
+            if (Json is { } json)
+            {
+                json.Log(new LogEntry<TState>(logLevel, category, id, state, exception, formatter));
+                return;
+            }
+
             writer.WriteLine(Line(time.GetUtcNow(), logLevel, formatter(state, exception), exception, id));
         }
     }

@@ -14,6 +14,9 @@ internal sealed record NodeStart(ServerOptions Server, ProgramMachine? Program)
     /// <summary>The minimum log level.</summary>
     internal LogLevel Level { get; init; } = LogLevel.Information;
 
+    /// <summary>Whether the log has one JSON object per line.</summary>
+    internal bool LogsJson { get; init; }
+
     /// <summary>Whether the node exits when standard input closes.</summary>
     internal bool IsTied { get; init; }
 

@@ -75,7 +75,7 @@ internal sealed class Invocation
     internal ParseResult Typed { get; }
 
     /// <summary>The terminal. Variable lookups also return settings from configuration files.</summary>
-    internal Terminal Terminal { get; }
+    internal Terminal Terminal { get; private set; }
 
     internal Settings Settings { get; }
 
@@ -267,6 +267,10 @@ internal sealed class Invocation
                         : []
                 ),
         ];
+
+    /// <summary>Sends all further human-readable output to a writer.</summary>
+    internal void RedirectText(TextWriter writer) =>
+        Terminal = Terminal with { Error = writer, Out = IsJson ? Terminal.Out : writer };
 
     /// <summary>Prints an informational line to standard error, unless <c>--quiet</c> is set.</summary>
     internal void Inform(string line)

@@ -3,6 +3,7 @@ using Graft.Programs;
 using Graft.Server;
 using Graft.Sqlite;
 using Graft.Storage;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Cli;
 
@@ -24,9 +25,35 @@ internal static class ServedNode
     /// <exception cref="FailureException">The node failed to start, or hit a fatal error.</exception>
     internal static async Task<int> RunAsync(Invocation run, NodeStart read, CancellationToken cancellation)
     {
+        if (!read.LogsJson)
+        {
+            return await ServeAsync(run, read, json: null, cancellation);
+        }
+
+        await using var json = new JsonLog(TextWriter.Synchronized(run.Terminal.Error).Write);
+        run.RedirectText(TextWriter.Synchronized(json));
+        try
+        {
+            return await ServeAsync(run, read, json, cancellation);
+        }
+        catch (FailureException failed) when (!run.IsJson)
+        {
+            Failure failure = failed.Failure;
+            json.Log(LogLevel.Critical, string.Join('\n', [failure.Message, .. failure.Facts, .. failure.Hints]));
+            return (int)failure.Code;
+        }
+    }
+
+    private static async Task<int> ServeAsync(
+        Invocation run,
+        NodeStart read,
+        JsonLog? json,
+        CancellationToken cancellation
+    )
+    {
         (ServerOptions start, ProgramMachine? program) = read;
         string data = start.DataDirectory!;
-        using var loggers = new LineLoggerFactory(run.Terminal.Error, run.Terminal.Time, read.Level);
+        using var loggers = new LineLoggerFactory(run.Terminal.Error, run.Terminal.Time, read.Level, json);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         if (read.IsTied)
         {

@@ -4,7 +4,6 @@ using Graft.Archive;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
-using Microsoft.Extensions.Logging;
 
 namespace Graft.Cli;
 
@@ -18,8 +17,6 @@ internal static class StartVerb
     // detect a bad value much later.
     private static readonly TimeSpan ElectionMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ElectionMax = TimeSpan.FromMinutes(1);
-
-    private static readonly string[] Levels = ["trace", "debug", "info", "warn", "error", "none"];
 
     private static readonly Argument<string?> Address = new("address")
     {
@@ -60,12 +57,6 @@ internal static class StartVerb
             + "Use the same value on every node (default 3s for graft run, otherwise 500ms)",
         HelpName = "time",
     };
-    private static readonly Option<string?> Level = Globals.Choice(
-        "--log-level",
-        null,
-        "Minimum level of the messages logged to stderr (default info)",
-        Levels
-    );
     private static readonly Option<string?> Name = new("--name")
     {
         Description = "A name for the node, shown in graft status and other output (default node-XXXXXX)",
@@ -182,7 +173,8 @@ internal static class StartVerb
             Page,
             MemoryFlag.Option,
             Delay,
-            Level,
+            LogFlags.Level,
+            LogFlags.Format,
             Otlp,
             Archive,
             ArchiveKey,
@@ -224,7 +216,8 @@ internal static class StartVerb
                 Archive,
                 ArchiveKey,
                 ArchiveDays,
-                Level,
+                LogFlags.Level,
+                LogFlags.Format,
                 Otlp,
                 Tied,
             },
@@ -334,7 +327,8 @@ internal static class StartVerb
         PriorityFlag.Apply(run, server);
         return new NodeStart(server, program)
         {
-            Level = ReadLevel(run.Text(Level, SettingCatalog.LogLevel), run.SourceOf(Level, SettingCatalog.LogLevel)),
+            Level = LogFlags.ReadLevel(run),
+            LogsJson = LogFlags.IsJson(run),
             IsTied = typed.GetValue(Tied),
         };
     }
@@ -579,16 +573,4 @@ internal static class StartVerb
                     + $"{error.TrimEnd('.')}"
             );
     }
-
-    private static LogLevel ReadLevel(string? name, string source) =>
-        Array.IndexOf(Levels, name ?? "info") switch
-        {
-            0 => LogLevel.Trace,
-            1 => LogLevel.Debug,
-            2 => LogLevel.Information,
-            3 => LogLevel.Warning,
-            4 => LogLevel.Error,
-            5 => LogLevel.None,
-            _ => throw Failure.Usage($"{source}: expected {string.Join(", ", Levels)}, found '{name}'"),
-        };
 }
