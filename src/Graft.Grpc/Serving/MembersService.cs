@@ -1,3 +1,4 @@
+using System.Security.Claims;
 using Graft.Consensus;
 using Graft.Network;
 using Grpc.Core;
@@ -28,7 +29,9 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
         TimeSpan left = CallTime.Left(context, time);
         if (!request.DryRun)
         {
-            MembersChanged changed = await group.Roster.ChangeAsync(change, left, context.CancellationToken);
+            MembersChanged changed = await AuditAsync(context, AuditEvent.Describe(group.Id, change), async () =>
+                await group.Roster.ChangeAsync(change, left, context.CancellationToken)
+            );
             return new V1.ChangeResponse { Version = changed.Index.Value };
         }
 
@@ -49,18 +52,32 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
     {
         NodeId? target = request.Node.Length > 0 ? NodeName.Read(request.Node) : null;
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
-        TransferResult result = await group.TransferLeadershipAsync(
-            target,
-            CallTime.Left(context, time),
-            context.CancellationToken
-        );
-        return result.Outcome == TransferOutcome.Succeeded
-            ? new V1.TransferLeadershipResponse { Leader = result.Target.ToString() }
-            : throw new RejectedException(
-                RejectReason.TransferFailed,
-                $"Failed to transfer leadership ({result}).",
-                group.Leader
+        return await AuditAsync(context, AuditEvent.DescribeTransfer(group.Id, target), async () =>
+        {
+            TransferResult result = await group.TransferLeadershipAsync(
+                target,
+                CallTime.Left(context, time),
+                context.CancellationToken
             );
+            return result.Outcome == TransferOutcome.Succeeded
+                ? new V1.TransferLeadershipResponse { Leader = result.Target.ToString() }
+                : throw new RejectedException(
+                    RejectReason.TransferFailed,
+                    $"Failed to transfer leadership ({result}).",
+                    group.Leader
+                );
+        });
+    }
+
+    private Task<T> AuditAsync<T>(ServerCallContext context, string action, Func<Task<T>> request)
+    {
+        ClaimsPrincipal caller = context.GetHttpContext().User;
+        string? name = caller.Identity?.Name ?? caller.FindFirstValue(ClaimTypes.NameIdentifier);
+        string user =
+            name is not null ? LogText.Quote(name)
+            : caller.Identity is { IsAuthenticated: true } ? "unnamed"
+            : AuditEvent.UserOf(null);
+        return new AuditEvent(user, context.Peer, action).RunAsync(nodes.Node?.Runtime.Events, request);
     }
 
     private static MembersRequest Read(V1.ChangeRequest request)

@@ -139,6 +139,7 @@ internal sealed class SocketConnection : IConnection
     private async ValueTask<Stream> SecureAsync(Stream plain, TlsOptions tls, CancellationToken cancellation)
     {
         var secure = new SslStream(plain);
+        string? rejection = null;
 
         // Start the peek before TLS reads, which would consume the byte.
         bool mayBePlain = tls.AllowsPlain && _dialed is not null;
@@ -160,7 +161,10 @@ internal sealed class SocketConnection : IConnection
             }
             else
             {
-                await secure.AuthenticateAsServerAsync(_certificates!.ReadForServer(), cancellation);
+                await secure.AuthenticateAsServerAsync(
+                    ClientCertificateCheck.Observe(_certificates!.ReadForServer(), reason => rejection = reason),
+                    cancellation
+                );
             }
 
             PeerNames = secure.RemoteCertificate is X509Certificate2 certificate
@@ -180,14 +184,17 @@ internal sealed class SocketConnection : IConnection
                 throw new NoTlsException($"{RemoteName} does not use TLS.", exception);
             }
 
-            if (exception is IOException or OperationCanceledException)
+            if (rejection is null && exception is IOException or OperationCanceledException)
             {
                 throw;
             }
 
             // Wrap all other exceptions: the remote side controls the certificate's contents, and the exceptions that a
             // malformed certificate can cause are not documented.
-            throw new IOException($"The TLS handshake with {RemoteName} failed: {exception.Message}", exception);
+            throw new IOException(
+                $"The TLS handshake with {RemoteName} failed: {rejection ?? exception.Message}",
+                exception
+            );
         }
     }
 }

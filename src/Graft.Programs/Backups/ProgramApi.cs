@@ -48,7 +48,12 @@ internal sealed class ProgramApi(
         [
             new Route(Path, RequiredPermission.Login) { Get = DescribeAsync },
             new Route(OutputPath, RequiredPermission.Administrator) { Get = WriteOutputAsync },
-            new Route($"{Path}/backup", RequiredPermission.Administrator) { Get = BackUpAsync, IsStream = true },
+            new Route($"{Path}/backup", RequiredPermission.Administrator)
+            {
+                Get = BackUpAsync,
+                IsBackup = true,
+                IsStream = true,
+            },
             new Route($"{Path}/restore", RequiredPermission.Administrator)
             {
                 Selects = DatabaseSelection.Application,

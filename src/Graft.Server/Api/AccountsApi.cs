@@ -216,6 +216,7 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
         {
             AccountList list = await ReadAsync(exchange);
             ReadOnlyMemory<byte> command = SqlWire.Encode(createChange(list));
+            exchange.AuditAction = AuditedCommands.Describe(command);
             command = database.Machine?.WithSender(command, exchange.Caller.Sender) ?? command;
             WriteResult written = await cluster.Group.WriteAsync(
                 command,

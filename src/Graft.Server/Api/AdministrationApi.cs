@@ -165,6 +165,7 @@ internal sealed class AdministrationApi(
         }
 
         NodeId node = await FindNodeAsync(await exchange.ReadBodyAsync(), "");
+        exchange.AuditAction = $"remove member {node}";
         try
         {
             await cluster.Group.Roster.ChangeAsync(

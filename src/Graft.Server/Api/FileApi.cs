@@ -246,6 +246,7 @@ internal sealed class FileApi(
     // decompressed.
     private async Task<(byte[] Head, bool IsPacked)> BeginAsync(RequestContext exchange)
     {
+        exchange.AuditAction = "restore from an upload";
         if (application is not null)
         {
             throw new RequestRefusedException(

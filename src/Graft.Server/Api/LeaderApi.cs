@@ -24,6 +24,7 @@ internal sealed class LeaderApi(ClusterView cluster)
             return;
         }
 
+        exchange.AuditAction = AuditEvent.DescribeTransfer(cluster.Group.Id, target);
         TransferResult result = await cluster.Group.TransferLeadershipAsync(target, exchange.Timeout, exchange.Aborted);
         if (result.Outcome != TransferOutcome.Succeeded)
         {

@@ -51,6 +51,7 @@ internal sealed class MembersApi(ClusterView cluster)
             return;
         }
 
+        exchange.AuditAction = AuditEvent.Describe(cluster.Group.Id, request);
         MembersChanged changed = await cluster.Group.Roster.ChangeAsync(request, exchange.Timeout, exchange.Aborted);
         await exchange.RespondJsonAsync(json =>
             JsonTree.Write(json, new JsonObject { ["members_index"] = changed.Index.Value })

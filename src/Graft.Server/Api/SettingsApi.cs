@@ -58,6 +58,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
 
         bool isOn = members[0].Value.GetBoolean();
         ReadOnlyMemory<byte> command = SqlWire.EncodeDropTableCascade(isOn);
+        exchange.AuditAction = AuditedCommands.Describe(command);
         command = machine.WithSender(command, exchange.Caller.Sender);
         WriteResult written = await cluster.Group.WriteAsync(
             command,
@@ -110,6 +111,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
 
     private async Task WriteAsync(RequestContext exchange, byte[] command, string name, JsonNode? value)
     {
+        exchange.AuditAction = AuditedCommands.Describe(command);
         WriteResult written = await cluster.Group.WriteAsync(
             database.Machine!.WithSender(command, exchange.Caller.Sender),
             new WriteOptions { Timeout = exchange.Timeout },

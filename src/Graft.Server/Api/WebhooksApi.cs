@@ -303,6 +303,7 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
 
     private async Task WriteAsync(RequestContext exchange, WebhookChange change)
     {
+        exchange.AuditAction = AuditedCommands.Describe(change);
         WriteResult written = await cluster.Group.WriteAsync(
             changes.RequireSupport().WithSender(WebhookCodec.Encode(change), exchange.Caller.Sender),
             new WriteOptions { Timeout = exchange.Timeout },

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Graft.Network;
 
 namespace Graft.Server;
 

@@ -15,7 +15,7 @@ internal sealed class NodeAuthenticator(
     Func<AccountList> accounts,
     TimeProvider time,
     Action<string>? warn = null
-) : INodeGuard
+) : IAuditingGuard
 {
     // Clients allow five seconds for the handshake, and must also hash the password in that time.
     private static readonly TimeSpan HandshakeDelayMax = TimeSpan.FromSeconds(2);
@@ -179,6 +179,13 @@ internal sealed class NodeAuthenticator(
             Demand(RequireCaller(caller), RequiredPermission.Administrator);
         }
     }
+
+    public string? AccountOf(Hello caller) => CallerOf(caller)?.AccountName;
+
+    public string? DescribeForAudit(ReadOnlyMemory<byte> command) =>
+        SharesReaders ? AuditedCommands.Describe(command) : null;
+
+    public bool IsRejection(ReadOnlyMemory<byte> result) => AuditedCommands.IsRejection(result);
 
     public void AdmitBackup(Hello caller) => Demand(RequireCaller(caller), RequiredPermission.Administrator);
 

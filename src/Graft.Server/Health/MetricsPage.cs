@@ -17,10 +17,13 @@ internal sealed class MetricsPage : IDisposable
     private readonly ConcurrentDictionary<Instrument, MetricFamily> _families = new();
     private readonly Lock _scrapeLock = new();
     private readonly string _node;
+    private readonly IMeterFactory? _webMeters;
 
-    internal MetricsPage(NodeId node)
+    /// <param name="node">This node.</param>
+    /// <param name="webMeters">The factory that created the meters of this node's web server.</param>
+    internal MetricsPage(NodeId node, IMeterFactory? webMeters = null)
     {
-        _node = node.ToString();
+        (_node, _webMeters) = (node.ToString(), webMeters);
         _listener.InstrumentPublished = (instrument, listener) =>
         {
             if (IsShown(instrument))
@@ -124,7 +127,11 @@ internal sealed class MetricsPage : IDisposable
             }
         }
 
-        return instrument.Meter.Name is "System.Runtime" or "Microsoft.AspNetCore.Server.Kestrel";
+        return instrument.Meter.Name is "System.Runtime"
+            || (
+                instrument.Meter.Name is RequestTelemetry.MeterName or "Microsoft.AspNetCore.Server.Kestrel"
+                && instrument.Meter.Scope == _webMeters
+            );
     }
 
     private void Listen<T>(Func<T, double> convert)

@@ -35,7 +35,7 @@ internal sealed class ApiServices : IAsyncDisposable
         _bodies = new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax);
         _responses = new MemoryBudget(options.RequestsBytesMax);
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
-        Metrics = new MetricsPage(cluster.Node.Id);
+        Metrics = new MetricsPage(cluster.Node.Id, parts.WebMeters);
         _transactions = new TransactionMeter(cluster.Node.Id, database);
         _databaseMeter = database.Machine is { } machine ? new DatabaseMeter(cluster.Node.Id, machine) : null;
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;

@@ -84,5 +84,8 @@ public sealed partial class GraftServer
 
         [LoggerMessage(1408, LogLevel.Information, "{What}")]
         internal static partial void WaitsForStartup(ILogger logger, string what);
+
+        [LoggerMessage(1409, LogLevel.Warning, "{What}")]
+        internal static partial void HandshakeFailed(ILogger logger, string what);
     }
 }

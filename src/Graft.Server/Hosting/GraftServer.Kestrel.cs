@@ -24,10 +24,11 @@ public sealed partial class GraftServer
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.RemoveAll<IHostLifetime>();
         builder.Services.AddSingleton<IHostLifetime, QuietLifetime>();
+        var rejections = new TlsRejectionLog(TimeProvider.System, text => Write(Log.HandshakeFailed, text));
         if (_options.LoggerFactory is { } loggers)
         {
             builder.Services.RemoveAll<ILoggerFactory>();
-            builder.Services.AddSingleton<ILoggerFactory>(new WebLoggers(loggers));
+            builder.Services.AddSingleton<ILoggerFactory>(new WebLoggers(loggers, rejections));
         }
 
         // Serve each request on the thread pool thread that received the bytes, which saves two thread wake-ups.
@@ -55,7 +56,9 @@ public sealed partial class GraftServer
             {
                 kestrel.AddServerHeader = false;
                 RequestLimits.Set(kestrel.Limits, _options.RequestBytesMax);
-                kestrel.Listen(ip, _options.Listen.Port, listen => ConfigureListener(listen, port, limiter, http2));
+                kestrel.Listen(ip, _options.Listen.Port, listen =>
+                    ConfigureListener(listen, port, limiter, http2, rejections)
+                );
                 kestrel.Listen(http2.Endpoint, static listen => listen.Protocols = HttpProtocols.Http2);
             });
         builder.Services.AddSingleton<IConnectionListenerFactory>(http2);
@@ -81,7 +84,8 @@ public sealed partial class GraftServer
         ListenOptions listen,
         SharedPort port,
         ConnectionLimiter limiter,
-        PriorKnowledge http2
+        PriorKnowledge http2,
+        TlsRejectionLog rejections
     )
     {
         listen.Use(next => connection => limiter.ServeAsync(connection, next));
@@ -98,8 +102,13 @@ public sealed partial class GraftServer
                         _plain.Record(context.RemoteEndPoint);
                         await dispatch!(context);
                     }
-                    else if (beginsTls is not null)
+                    else if (beginsTls is true)
                     {
+                        await rejections.ObserveAsync(context, secured);
+                    }
+                    else if (beginsTls is false)
+                    {
+                        rejections.Record(context.RemoteEndPoint, "the client does not use TLS");
                         await secured(context);
                     }
                 }
@@ -107,7 +116,12 @@ public sealed partial class GraftServer
             listen.UseHttps(
                 new TlsHandshakeCallbackOptions
                 {
-                    OnConnection = _ => ValueTask.FromResult(port.ReadServerAuthentication()),
+                    OnConnection = handshake =>
+                        ValueTask.FromResult(
+                            ClientCertificateCheck.Observe(port.ReadServerAuthentication(), reason =>
+                                rejections.Record(handshake.Connection.RemoteEndPoint, reason)
+                            )
+                        ),
                 }
             );
         }

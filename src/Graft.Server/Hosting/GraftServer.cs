@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Security.Cryptography;
 using Graft.Network;
@@ -7,6 +8,7 @@ using Graft.Sqlite;
 using Graft.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Graft.Server;
 
@@ -350,7 +352,8 @@ public sealed partial class GraftServer : IAsyncDisposable
         ISqlDatabase database = seams.Database(_node.Group());
         var logins = new HttpLogins(authenticator, pages);
         var console = new ConsoleParts(_console, pages, _timeline);
-        Volatile.Write(ref _api, new HttpApi(_options, cluster, database, alarms, _gate, logins, console, seams.Parts));
+        ServerParts parts = seams.Parts with { WebMeters = _web.Services.GetService<IMeterFactory>() };
+        Volatile.Write(ref _api, new HttpApi(_options, cluster, database, alarms, _gate, logins, console, parts));
         await MembersFile.WriteAsync(cluster);
         _savingMembers = MembersFile.KeepAsync(cluster, TimeProvider.System, _ended.Token);
         var check = new JoinCheck(cluster, port, authenticator.Credential, _options.Join);

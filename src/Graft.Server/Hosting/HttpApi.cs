@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -19,6 +20,7 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly NodeNameTable _names;
     private readonly DatabaseParameter _database;
     private readonly ConsolePage? _console;
+    private readonly RequestAudit _audit;
 
     internal HttpApi(
         ServerOptions options,
@@ -38,6 +40,7 @@ internal sealed class HttpApi : IAsyncDisposable
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
         _database = new DatabaseParameter(database, parts.Application);
         _names = cluster.Names;
+        _audit = new RequestAudit(cluster.Node.Runtime.Events);
     }
 
     /// <summary>All routes except the gRPC calls.</summary>
@@ -73,9 +76,10 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
+        Activity? span = RequestTelemetry.Begin(context);
         try
         {
-            await RouteAsync(context);
+            await RouteAsync(context, span);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -91,6 +95,7 @@ internal sealed class HttpApi : IAsyncDisposable
         }
         finally
         {
+            RequestTelemetry.End(context, span);
             _gate.Leave();
         }
     }
@@ -98,7 +103,7 @@ internal sealed class HttpApi : IAsyncDisposable
     public ValueTask DisposeAsync() => _services.DisposeAsync();
 
     // Validates the parameters first, then the path, then the method, in the same order as rqlite.
-    private async Task RouteAsync(HttpContext context)
+    private async Task RouteAsync(HttpContext context, Activity? span)
     {
         if (context.Request.Method == HttpMethods.Options)
         {
@@ -118,6 +123,11 @@ internal sealed class HttpApi : IAsyncDisposable
         string path = context.Request.Path.Value ?? "";
         Route? found = Array.Find(_routes, route => route.Matches(path))
             ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
+        if (found?.HandlerOf(context.Request.Method) is not null)
+        {
+            RequestTelemetry.SetRoute(context, span, found.Path);
+        }
+
         bool isSocket = context.WebSockets.IsWebSocketRequest;
         await _database.ValidateAsync(
             exchange,
@@ -158,6 +168,12 @@ internal sealed class HttpApi : IAsyncDisposable
             await _services.Metrics.WriteStateAsync(exchange, state);
             return;
         }
+        catch (RequestRefusedException)
+            when (exchange.Caller.Login is not null && found is not null && RequestAudit.AppliesTo(exchange, found))
+        {
+            _audit.Write(exchange, found, AuditEvent.Rejected);
+            throw;
+        }
 
         if (path is "/" && !HttpMethods.IsPost(context.Request.Method))
         {
@@ -176,7 +192,9 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             EnforceReadOnlyConsole(exchange, found);
             exchange.ThrowIfCompressed();
-            await handler(exchange);
+            await (
+                RequestAudit.AppliesTo(exchange, found) ? _audit.RunAsync(exchange, found, handler) : handler(exchange)
+            );
         }
         else
         {

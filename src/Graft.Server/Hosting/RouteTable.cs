@@ -74,6 +74,7 @@ internal static class RouteTable
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,
                 Get = files.BackupAsync,
+                IsBackup = true,
                 IsStream = true,
             },
             new Route("/boot", RequiredPermission.Everything)

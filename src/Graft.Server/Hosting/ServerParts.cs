@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -23,4 +24,7 @@ internal sealed record ServerParts
 
     /// <summary>Additional HTTP routes.</summary>
     internal Func<ClusterView, IReadOnlyList<Route>> Routes { get; init; } = static _ => [];
+
+    /// <summary>The meter factory of the web server. Set by the server.</summary>
+    internal IMeterFactory? WebMeters { get; init; }
 }

@@ -9,14 +9,17 @@ namespace Graft.Server;
 /// Activity listeners still get their activities.
 /// </remarks>
 /// <param name="loggers">The underlying factory, which this class doesn't dispose.</param>
-internal sealed class WebLoggers(ILoggerFactory loggers) : ILoggerFactory
+/// <param name="handshakes">Receives the errors of TLS handshakes.</param>
+internal sealed class WebLoggers(ILoggerFactory loggers, ILogger handshakes) : ILoggerFactory
 {
     private const string Requests = "Microsoft.AspNetCore.Hosting.Diagnostics";
 
     public ILogger CreateLogger(string categoryName)
     {
         ILogger logger = loggers.CreateLogger(categoryName);
-        return categoryName == Requests ? new RequestLogger(logger) : logger;
+        return categoryName == Requests ? new RequestLogger(logger)
+            : categoryName == TlsRejectionLog.Category ? handshakes
+            : logger;
     }
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);

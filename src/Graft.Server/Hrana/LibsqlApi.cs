@@ -27,6 +27,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,
                 Get = files.DumpAsync,
+                IsBackup = true,
                 IsStream = true,
             },
             new Route("/health", RequiredPermission.Nothing) { Get = HealthAsync },

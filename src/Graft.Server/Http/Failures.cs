@@ -103,6 +103,8 @@ internal static class Failures
     /// <summary>Marks the response of a timed-out write to show that the write may still take effect.</summary>
     internal static void SetUnknown(HttpContext context) => context.Response.Headers[Outcome] = Unknown;
 
+    internal static bool IsUnknown(HttpContext context) => context.Response.Headers[Outcome] == Unknown;
+
     internal static Task RespondAsync(HttpContext context, Exception failure, NodeNameTable names)
     {
         IHeaderDictionary headers = context.Response.Headers;

@@ -57,6 +57,9 @@ internal sealed class RequestContext(
     /// <summary>An error that only an authenticated caller may see. <see cref="Admit"/> throws it.</summary>
     internal RequestRefusedException? PendingRefusal { private get; set; }
 
+    /// <summary>The details that a handler adds to the request's <see cref="AuditEvent.Action"/>.</summary>
+    internal string? AuditAction { get; set; }
+
     /// <summary>Canceled when the client disconnects.</summary>
     internal CancellationToken Aborted => context.RequestAborted;
 

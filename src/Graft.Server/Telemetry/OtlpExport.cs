@@ -48,7 +48,7 @@ internal sealed class OtlpExport
         var watch = new CollectorWatch(collector, log);
         _meters = Sdk.CreateMeterProviderBuilder()
             .ConfigureResource(Describe)
-            .AddMeter(Name)
+            .AddMeter(Name, RequestTelemetry.MeterName)
             .AddOtlpExporter(
                 (exporter, reader) =>
                 {

@@ -22,6 +22,8 @@ internal sealed class CallService(
     // Leaves space for the few bytes that precede the result in a reply.
     private const int ResultBytesMax = WireLimits.CallBodyBytesMax - 64;
 
+    private readonly CallAudit _audit = new(runtime, guard as IAuditingGuard);
+
     /// <inheritdoc cref="NodeSeams.Router"/>
     internal ICallRouter? Router { get; init; }
 
@@ -40,7 +42,12 @@ internal sealed class CallService(
     /// <summary>Serves <see cref="CallMethod.ClaimLeadership"/>, given the caller, the term and the priority.</summary>
     internal required Func<GroupActor, NodeId, Term, int, Task<string?>> YieldLeadership { private get; init; }
 
-    internal async ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation)
+    internal ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation) =>
+        _audit.Describe(request) is { } audit
+            ? _audit.RecordAsync(audit, request, DispatchAsync(request, cancellation))
+            : DispatchAsync(request, cancellation);
+
+    private async ValueTask<CallReply> DispatchAsync(CallRequest request, CancellationToken cancellation)
     {
         // The response reveals no data, so any client that may connect may ask.
         if (request.Method == CallMethod.ProbeBackup)

@@ -304,7 +304,8 @@ internal sealed partial class NodeEvents : Actor
     private static string Since(long omitted) =>
         omitted == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" Similar messages suppressed: {omitted}.");
 
-    private void Write(Action<ILogger> line)
+    /// <summary>Queues an event for the logger.</summary>
+    internal void Write(Action<ILogger> line)
     {
         lock (_gate)
         {

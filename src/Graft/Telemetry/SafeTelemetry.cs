@@ -35,11 +35,16 @@ internal static class SafeTelemetry
     }
 
     /// <summary>Starts an activity, if there is a listener.</summary>
-    internal static Activity? Begin(this ActivitySource source, string name)
+    internal static Activity? Begin(
+        this ActivitySource source,
+        string name,
+        ActivityKind kind = ActivityKind.Internal,
+        ActivityContext parent = default
+    )
     {
         try
         {
-            return source.StartActivity(name);
+            return source.StartActivity(name, kind, parent);
         }
         catch (Exception)
         {

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Graft.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Server.Tests;
@@ -10,6 +12,12 @@ internal sealed class KeptLog : ILoggerFactory, ILogger
 
     /// <summary>The minimum enabled log level.</summary>
     internal LogLevel Least { get; init; }
+
+    /// <summary>Waits for an event whose message matches a regular expression.</summary>
+    internal Task ExpectAsync(int id, string pattern) =>
+        Poll.UntilAsync(() =>
+            Lines.Any(line => line.Id == id && Regex.IsMatch(line.Text, pattern, RegexOptions.None, HangLimit.Duration))
+        );
 
     public ILogger CreateLogger(string categoryName) => this;
 

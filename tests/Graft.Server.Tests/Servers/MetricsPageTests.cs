@@ -1,4 +1,5 @@
 using Graft.Network.Tests.Sockets;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -14,6 +15,26 @@ public sealed class MetricsPageTests
         Assert.Contains("# TYPE graft_write_overloads_total counter\n", page, StringComparison.Ordinal);
         Assert.Matches("\ngraft_write_overloads_total\\{[^}]*graft_group=\"g1\"[^}]*\\} 0\n", page);
         Assert.Matches("\ngraft_snapshots_installed_total\\{[^}]*\\} 0\n", page);
+    }
+
+    [Fact]
+    public async Task Requests_are_counted_by_route_and_status_for_this_server_only()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        await using SqliteServer other = await SqliteServer.StartAsync();
+
+        await other.Client.GetAsync("/livez");
+        await server.Client.PostAsync("/db/execute/private", "{");
+
+        string page = "";
+        await Poll.UntilAsync(async () =>
+            (page = await server.Client.GetAsync("/metrics")).Contains(
+                "http_route=\"/db/execute\"",
+                StringComparison.Ordinal
+            )
+        );
+        Assert.Matches("\nhttp_server_request_duration_seconds_count\\{[^}]*status_code=\"400\"[^}]*\\} 1\n", page);
+        Assert.DoesNotMatch("/livez|/private", page);
     }
 
     [Fact]

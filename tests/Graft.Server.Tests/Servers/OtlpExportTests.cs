@@ -39,7 +39,12 @@ public sealed class OtlpExportTests
                 time: new VirtualTime()
             );
             node = server.Server.Node.Id.ToString();
-            await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
+            await server.Client.AskAsync(
+                HttpMethod.Post,
+                "/db/execute",
+                """["CREATE TABLE t(a)"]""",
+                headers: ("traceparent", $"00-{Convert.ToHexStringLower("the client trace"u8)}-00f067aa0ba902b7-01")
+            );
         }
         finally
         {
@@ -50,6 +55,9 @@ public sealed class OtlpExportTests
         Assert.Equal(["/v1/metrics", "/v1/traces"], got.Keys.Order(StringComparer.Ordinal));
         Assert.Contains("graft.write.duration", got["/v1/metrics"], StringComparison.Ordinal);
         Assert.Contains("graft.write.overloads", got["/v1/metrics"], StringComparison.Ordinal);
+        Assert.Contains("http.server.request.duration", got["/v1/metrics"], StringComparison.Ordinal);
+        Assert.Matches("(?s)the client trace.{20,30}graft.write", got["/v1/traces"]);
+        Assert.Matches("(?s)the client trace.{20,30}POST /db/execute", got["/v1/traces"]);
         Assert.All((string[])[node, "orders", "production"], word =>
             Assert.All(got.Values, body => Assert.Contains(word, body, StringComparison.Ordinal))
         );

@@ -27,7 +27,7 @@ public sealed class SecuredServer : IAsyncLifetime
 
     internal SqliteServer First => _servers[0];
 
-    internal KeptLog Log { get; } = new() { Least = LogLevel.Warning };
+    internal KeptLog Log { get; init; } = new() { Least = LogLevel.Warning };
 
     public async ValueTask InitializeAsync()
     {

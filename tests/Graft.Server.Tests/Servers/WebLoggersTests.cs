@@ -12,7 +12,7 @@ public sealed class WebLoggersTests
     public void Requests_are_traced_only_if_each_one_is_logged(LogLevel least, bool follows)
     {
         using var log = new KeptLog { Least = least };
-        using var loggers = new WebLoggers(log);
+        using var loggers = new WebLoggers(log, log);
 
         Assert.Equal(follows, loggers.CreateLogger(Requests).IsEnabled(LogLevel.Critical));
         Assert.True(loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel").IsEnabled(LogLevel.Critical));
@@ -22,7 +22,7 @@ public sealed class WebLoggersTests
     public void Web_server_messages_are_passed_to_the_log()
     {
         using var log = new KeptLog { Least = LogLevel.Warning };
-        using var loggers = new WebLoggers(log);
+        using var loggers = new WebLoggers(log, log);
 
         loggers
             .CreateLogger(Requests)

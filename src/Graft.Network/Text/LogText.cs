@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Graft.Server;
+namespace Graft.Network;
 
 /// <summary>Sanitizes untrusted input for a log line.</summary>
 internal static class LogText

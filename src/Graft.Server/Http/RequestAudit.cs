@@ -1,0 +1,59 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+
+namespace Graft.Server;
+
+/// <summary>Logs an <see cref="AuditEvent"/> for each administrative HTTP request.</summary>
+/// <remarks>The required permission selects the requests, so a new route is audited by default.</remarks>
+internal sealed class RequestAudit(NodeEvents? events)
+{
+    internal static bool AppliesTo(RequestContext exchange, Route route) =>
+        exchange.Request.Method is "POST" or "DELETE"
+            ? route.NeedsOf(exchange.Request.Method)
+                is RequiredPermission.Administrator
+                    or RequiredPermission.Everything
+                && !route.PostReads
+                && !(route.HasDryRun && exchange.Parameters.Has("dry_run"))
+            : route.IsBackup && exchange.Request.Method is "GET";
+
+    /// <summary>Runs the request, and logs its outcome.</summary>
+    internal async Task RunAsync(RequestContext exchange, Route route, Func<RequestContext, Task> handler)
+    {
+        try
+        {
+            await handler(exchange);
+        }
+        catch (Exception failure)
+        {
+            Write(
+                exchange,
+                route,
+                exchange.Response.HasStarted || Failures.IsUnknown(exchange.Http) ? AuditEvent.Unknown
+                    : failure is RequestRefusedException or BadHttpRequestException ? AuditEvent.Rejected
+                    : AuditEvent.OutcomeOf(failure)
+            );
+            throw;
+        }
+
+        Write(
+            exchange,
+            route,
+            Failures.IsUnknown(exchange.Http) ? AuditEvent.Unknown
+                : exchange.Response.StatusCode < StatusCodes.Status300MultipleChoices ? AuditEvent.Succeeded
+                : AuditEvent.Rejected
+        );
+    }
+
+    // Uses the route's path, because the client's URL may contain anything, including credentials.
+    internal void Write(RequestContext exchange, Route route, string outcome)
+    {
+        ConnectionInfo connection = exchange.Http.Connection;
+        string request = $"{exchange.Request.Method} {route.Path}";
+        string? action = route.IsBackup ? AuditEvent.Backup : exchange.AuditAction;
+        new AuditEvent(
+            AuditEvent.UserOf(exchange.Caller.Login, exchange.Caller.AccountName),
+            connection.RemoteIpAddress is { } ip ? new IPEndPoint(ip, connection.RemotePort).ToString() : "unknown",
+            action is null ? request : $"{action} ({request})"
+        ).Write(events, outcome);
+    }
+}

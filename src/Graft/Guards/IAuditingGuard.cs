@@ -1,0 +1,16 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>A guard that knows the accounts and the administrative commands of its state machine.</summary>
+internal interface IAuditingGuard : INodeGuard
+{
+    /// <summary>Returns the account that a client is logged in to, or null.</summary>
+    string? AccountOf(Hello caller);
+
+    /// <summary>Returns the <see cref="AuditEvent.Action"/> of a command, or null for an ordinary write.</summary>
+    string? DescribeForAudit(ReadOnlyMemory<byte> command);
+
+    /// <summary>Returns whether the state machine rejected an administrative command, given its result.</summary>
+    bool IsRejection(ReadOnlyMemory<byte> result);
+}
