@@ -1,13 +1,17 @@
 # Prometheus alerting rules for a Graft cluster. The rules expect the nodes in a job named graft.
 # docs/operations/monitoring.md shows the scrape configuration, and explains how to respond to each alert.
+#
+# The nodes evaluate the health conditions (docs/operations/health.md): 0 is ok, 1 warning, 2 unknown and 3 failing.
+# The other rules cover what only Prometheus can see, such as failed scrapes and rates.
 groups:
   - name: graft
     rules:
+      # An isolated node sees no leader either, so all nodes must agree.
       - alert: GraftNobodyLeads
-        expr: max by (job, graft_group) (graft_group_led) == 0
+        expr: min by (job) (max by (job, instance) (graft_health_condition{graft_condition=~"no-quorum|no-leader"})) == 3 or max by (job) (graft_health_condition{graft_condition="group-no-leader"}) == 3
         for: 15s
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.graft_group }} has no leader, so writes are rejected" }
+        annotations: { summary: "A group has no leader, so writes are rejected" }
 
       - alert: GraftNodeDown
         expr: up{job="graft"} == 0
@@ -24,10 +28,10 @@ groups:
 
       # Applies only to groups with witnesses.
       - alert: GraftSingleCopy
-        expr: graft_group_missing_copies > 0
+        expr: graft_health_node_condition{graft_condition="copies"} > 0
         for: 1m
         labels: { severity: page }
-        annotations: { summary: "The latest writes of {{ $labels.graft_group }} are under-replicated: a witness is standing in for a member" }
+        annotations: { summary: "The latest writes on {{ $labels.instance }} are under-replicated: a witness is standing in for a member" }
 
       # Detects a node that passes its probes but is unreachable from other nodes.
       - alert: GraftLinkDown
@@ -36,8 +40,9 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} isn't connected to {{ $labels.graft_peer }}" }
 
+      # A halted node can't authenticate the scrape, and then exports graft_group_halted instead of its conditions.
       - alert: GraftApplyStopped
-        expr: graft_log_commit - graft_log_applied > 1000 or graft_group_halted == 1
+        expr: max by (job, instance, graft_node) (graft_health_node_condition{graft_condition=~"trouble|apply-lag"} > 0 or graft_group_halted == 1)
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is applying committed entries too slowly, or has stopped applying them" }
@@ -50,27 +55,28 @@ groups:
 
       # The next three rules apply only to effects replication.
       - alert: GraftDataRepaired
-        expr: increase(graft_group_repairs_total[1d]) > 0
+        expr: graft_health_node_condition{graft_condition="repair"} > 0
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} has repaired damaged data: check its disk" }
 
       - alert: GraftDatabaseDamaged
-        expr: max by (job) (graft_database_damaged) == 1
+        expr: max by (job) (graft_health_condition{graft_condition="damage"}) > 0
         labels: { severity: page }
         annotations: { summary: "The database is damaged on all nodes: restore a backup" }
 
       - alert: GraftExecutorFailing
-        expr: graft_execution_failing == 1
+        expr: graft_health_node_condition{graft_condition="executor"} > 0
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} can't execute writes as the leader: run graft doctor" }
 
       - alert: GraftCommandQuarantined
-        expr: graft_execution_refusing == 1
+        expr: graft_health_node_condition{graft_condition="refused"} > 0
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} refuses a write that has repeatedly crashed the node" }
 
       - alert: GraftWritesBlocked
-        expr: graft_activity_blocking_seconds > 30
+        expr: graft_health_node_condition{graft_condition="blocked"} > 0
+        for: 25s
         labels: { severity: page }
         annotations: { summary: "A slow request on {{ $labels.instance }} keeps other writes waiting: run graft status" }
 
@@ -95,48 +101,48 @@ groups:
         annotations: { summary: "{{ $labels.graft_group }} has changed leaders more than three times in 15 minutes" }
 
       - alert: GraftPreferredNodeNotLeader
-        expr: graft_leader_priority_waiting == 1
+        expr: graft_health_node_condition{graft_condition="priority"} > 0
         for: 15m
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} has a higher priority than the leader, but has not taken over" }
 
       - alert: GraftMemberBehind
-        expr: graft_member_lag > 10000
+        expr: max by (job) (graft_health_condition{graft_condition="behind"}) > 0
         for: 5m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.graft_peer }} has high replication lag: its disk or network is slow" }
+        annotations: { summary: "A member hasn't caught up with the leader: run graft status" }
 
       - alert: GraftCertificateEnds
-        expr: graft_certificate_remaining_seconds < 30 * 86400
+        expr: graft_health_node_condition{graft_condition="certificate"} > 0
         labels: { severity: ticket }
         annotations: { summary: "The certificate of {{ $labels.instance }}, or its CA certificate, expires within 30 days" }
 
       - alert: GraftDiskFull
-        expr: max by (instance) (graft_disk_full) > 0
+        expr: graft_health_node_condition{graft_condition="disk"} == 3
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} has no disk space for new data: run graft doctor" }
 
       - alert: GraftSlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(graft_log_flush_duration_seconds_bucket[5m]))) > 0.1
+        expr: graft_health_node_condition{graft_condition="flush"} > 0
         for: 5m
         labels: { severity: ticket }
-        annotations: { summary: "The p99 fsync latency of {{ $labels.instance }} exceeds 0.1 s" }
+        annotations: { summary: "The p99 fsync latency of {{ $labels.instance }} exceeds 250 ms" }
 
       - alert: GraftWebhookStuck
-        expr: max by (job) (graft_webhooks_stuck) > 0
+        expr: max by (job) (graft_health_condition{graft_condition="webhook"}) > 0
         labels: { severity: ticket }
         annotations: { summary: "A webhook has stopped, is lagging or keeps failing: run graft webhook list" }
 
       # The next six rules apply only to graft run. A repair or a restore counts as an outage only after 15 minutes.
       - alert: GraftApplicationDown
-        expr: max by (job) (graft_program_up + graft_program_maintenance) == 0
+        expr: min by (job) (graft_health_condition{graft_condition="application"}) > 0 unless on (job) graft_program_maintenance == 1
         for: 1m
         labels: { severity: page }
         annotations: { summary: "The application isn't healthy on any machine: run graft doctor" }
 
       - alert: GraftApplicationStopped
-        expr: max by (job) (graft_program_up) == 0
+        expr: min by (job) (graft_health_condition{graft_condition="application"}) > 0
         for: 15m
         labels: { severity: page }
         annotations: { summary: "The application has been down for 15 minutes, possibly for maintenance: run graft status" }
@@ -147,7 +153,7 @@ groups:
         annotations: { summary: "The application has failed repeatedly in the last 15 minutes: run graft status" }
 
       - alert: GraftApplicationFilesFailing
-        expr: graft_program_files_failing == 1
+        expr: graft_health_node_condition{graft_condition="application-files"} > 0
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} can't replicate the application's files: run graft doctor" }
@@ -160,36 +166,54 @@ groups:
         annotations: { summary: "{{ $labels.instance }} keeps discarding responses because it can't replicate the application's files: run graft doctor" }
 
       - alert: GraftApplicationFilesSetAside
-        expr: graft_program_files_set_aside > 0
+        expr: graft_health_node_condition{graft_condition="application-aside"} > 0
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} has files with data that the cluster may lack: graft doctor shows how to adopt them" }
 
-      # The archive metrics exist only on nodes with --archive. Nodes apply a grace period, so this rule needs none.
+      # Nodes apply a grace period, so this rule needs none.
       - alert: GraftArchiveFailing
-        expr: graft_archive_failing > 0
+        expr: max by (job) (graft_health_condition{graft_condition="archive"}) == 3
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} reports that the archive is failing: run graft doctor" }
+        annotations: { summary: "The archive is failing: run graft doctor" }
 
-      # A witness needs no archive. A node that can't authenticate the scrape exports no archive metrics.
       - alert: GraftArchiveNotConfigured
-        expr: (up{job="graft"} == 1 unless on (instance) (graft_archive_failing or graft_group_witness == 1 or graft_accounts_unavailable)) and on (job) graft_archive_failing
+        expr: max by (job) (graft_health_condition{graft_condition="archives"}) == 3
         for: 30s
         labels: { severity: page }
-        annotations: { summary: "{{ $labels.instance }} has no archive configured, but other nodes do" }
+        annotations: { summary: "A node has no archive configured, but other nodes do" }
 
       - alert: GraftArchiveUnverified
-        expr: max by (job) (graft_archive_verified) == 0
+        expr: min by (job) (graft_health_condition{graft_condition="archive-unverified"}) > 0
         for: 10m
         labels: { severity: ticket }
         annotations: { summary: "No node has verified that the archive can be restored" }
 
       - alert: GraftArchiveLagging
-        expr: graft_archive_restorable_lag_seconds > 120
+        expr: max by (job) (graft_health_condition{graft_condition="archive"}) == 1
         for: 10m
         labels: { severity: ticket }
-        annotations: { summary: "The newest restore point that {{ $labels.instance }} has verified lags behind the writes" }
+        annotations: { summary: "The newest verified restore point lags behind the writes" }
 
       - alert: GraftArchiveRepaired
         expr: increase(graft_archive_repairs_total[1h]) > 0
         labels: { severity: ticket }
         annotations: { summary: "Archived objects were lost or corrupt, so older restore points may be missing" }
+
+      # These rules cover every condition that has no rule of its own, including those that later releases add.
+      - alert: GraftHealthFailing
+        expr: max by (job, graft_condition) (graft_health_condition{graft_condition!~"copies|trouble|apply-lag|repair|damage|executor|refused|blocked|priority|behind|flush|webhook|application|application-files|application-aside|archive|archive-unverified|no-quorum|no-leader|group-no-leader|disk|archives"}) == 3
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "The health condition {{ $labels.graft_condition }} is failing: run graft doctor" }
+
+      - alert: GraftHealthUnknown
+        expr: max by (job, graft_condition) (graft_health_condition{graft_condition!~"application|archive-unverified"}) == 2
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "The health condition {{ $labels.graft_condition }} can't be verified: run graft doctor" }
+
+      - alert: GraftHealthWarning
+        expr: max by (job, graft_condition) (graft_health_condition{graft_condition!~"copies|trouble|apply-lag|repair|damage|executor|refused|blocked|priority|behind|flush|webhook|application|application-files|application-aside|archive|archive-unverified|certificate|single-voter"}) == 1
+        for: 30m
+        labels: { severity: ticket }
+        annotations: { summary: "The health condition {{ $labels.graft_condition }} needs attention: run graft doctor" }

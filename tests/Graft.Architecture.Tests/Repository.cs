@@ -204,6 +204,7 @@ internal static class Repository
             "Runtime",
             "Backups",
             "Network",
+            "Monitoring",
             "Node",
             "External",
             "Typed",

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
-using Graft.Server;
 using static Graft.Cli.Tests.ReplicationProgressTests;
 
 namespace Graft.Cli.Tests;
@@ -38,7 +37,7 @@ public sealed class HealthEvidenceTests
     [InlineData(9, CatchUpPhase.CaughtUp, 3, null, 1)]
     [InlineData(8, CatchUpPhase.CaughtUp, 3, "n3 hasn't acknowledged the latest entries yet", 0)]
     [InlineData(0, CatchUpPhase.Unheard, 3, "n3 hasn't acknowledged the latest entries yet", 0)]
-    [InlineData(9, CatchUpPhase.CaughtUp, 2, "n3 didn't send a health report to this node", 0)]
+    [InlineData(9, CatchUpPhase.CaughtUp, 2, "no health report from n3", 0)]
     public void An_unverified_voter_does_not_add_to_the_tolerance(
         uint match,
         CatchUpPhase phase,
@@ -48,21 +47,26 @@ public sealed class HealthEvidenceTests
     )
     {
         MembersView view = View(7, 7);
-        SeenMember[] members =
+        MemberFacts[] members =
         [
-            .. view.Members.Select(static each => new SeenMember(each.Member, $"{each.Node}", true, 0, null, false)),
+            .. view.Members.Select(
+                (each, index) =>
+                    new MemberFacts(each.Member, $"{each.Node}", true, index < reports ? new NodeVitals() : null)
+            ),
         ];
-        var evidence = new HealthEvidence(
-            new LagHistory().Record(view, TimeSpan.Zero),
-            new LagHistory().Record(View(9, match, phase), TimeSpan.Zero),
-            [
-                .. view
-                    .Members.Take(reports)
-                    .Select(static each => new MemberReport(each.Node, null, new NodeVitals(), null)),
-            ]
-        );
+        var facts = new ClusterFacts(view.Membership, members, new GroupFacts(GraftNode.DefaultGroup, view))
+        {
+            Pages = new LagHistory()
+                .Record(View(9, match, phase), TimeSpan.Zero)
+                .ToFacts(new GroupId(2), [.. view.Membership.Members]),
+        };
 
-        Assert.Equal((gap, spares), (evidence.FindGap(members), evidence.CountVerifiedSpares(members)));
+        var health = HealthReport.Evaluate(facts);
+
+        Assert.Equal(
+            (gap, spares),
+            (health.Conditions.SingleOrDefault(static each => each.Kind == EvidenceRules.Gap)?.Summary, health.CanLose)
+        );
     }
 
     [Theory]

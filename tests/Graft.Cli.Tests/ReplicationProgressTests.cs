@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Programs;
-using Graft.Server;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

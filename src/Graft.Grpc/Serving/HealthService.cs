@@ -82,7 +82,8 @@ internal sealed class HealthService(NodeAccess nodes, TimeProvider time, IHostAp
             && (
                 isAboutLeader
                     ? node.Group().IsLeader
-                    : (await _statusQuery.JoinAsync(node.StatusAsync).WaitAsync(cancellation)).IsReady
+                    : ServingRules.FindObstacle(await _statusQuery.JoinAsync(node.StatusAsync).WaitAsync(cancellation))
+                        is null
             );
         return serves ? ServingStatus.Serving : ServingStatus.NotServing;
     }

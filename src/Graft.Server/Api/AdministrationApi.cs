@@ -114,17 +114,15 @@ internal sealed class AdministrationApi(
         }
 
         List<string> lines = ["[+]node ok"];
-        GroupStatus status = await cluster.Group.StatusAsync();
+        Condition? obstacle = await FindObstacleAsync(exchange.Aborted);
         string? failedCheck =
-            status.Leader is null ? "[+]leader does not exist"
-            : cluster.Group.InTouch.IsCancellationRequested
-                ? "[+]leader not contactable: no contact within the election timeout"
+            obstacle?.Kind == ServingRules.Leaderless ? "[+]leader does not exist"
+            : obstacle?.Kind == ServingRules.Isolated ? $"[+]leader not contactable: {obstacle.Reason}"
             : null;
         lines.Add(failedCheck ?? "[+]leader ok");
         if (failedCheck is null)
         {
-            failedCheck =
-                status.IsReady && !await logins.IsCatchingUpAsync(exchange.Aborted) ? null : "[+]store not ready";
+            failedCheck = obstacle is null ? null : "[+]store not ready";
             lines.Add(failedCheck ?? "[+]store ok");
         }
 
@@ -138,9 +136,35 @@ internal sealed class AdministrationApi(
             }
         }
 
+        if (failedCheck is null && exchange.Parameters.Has("write"))
+        {
+            failedCheck = await CheckWritesAsync();
+            lines.Add(failedCheck ?? "[+]write ok");
+        }
+
         await exchange.RespondAsync(
             failedCheck is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
             string.Join('\n', lines)
+        );
+    }
+
+    /// <summary>Returns the condition that keeps this node from serving, or null if the node is ready.</summary>
+    internal async Task<Condition?> FindObstacleAsync(CancellationToken cancellationToken)
+    {
+        NodeStatus status = await cluster.Node.StatusAsync().WaitAsync(cancellationToken);
+
+        // A witness, for example, never joins the page group of graft run.
+        status = status with
+        {
+            Groups = status.Groups.RemoveAll(static group =>
+                group.Group != GraftNode.DefaultGroup && !group.Membership.Contains(group.Node)
+            ),
+        };
+        bool isInTouch = !cluster.Group.InTouch.IsCancellationRequested;
+        return ServingRules.FindObstacle(
+            status,
+            isInTouch,
+            hasAccounts: isInTouch && status.IsReady && !await logins.IsCatchingUpAsync(cancellationToken)
         );
     }
 
@@ -250,6 +274,19 @@ internal sealed class AdministrationApi(
 
     private static Task RespondAsync(RequestContext exchange, JsonNode body) =>
         exchange.RespondJsonAsync(json => JsonTree.Write(json, body));
+
+    private async Task<string?> CheckWritesAsync()
+    {
+        await cluster.Node.Health.RefreshAsync();
+        HealthReport? health = cluster.Node.Health.Latest?.Health;
+        IEnumerable<string> causes = health
+            ?.Conditions.Where(static each => each is { FailsCheck: true, Kind.Question: HealthQuestion.Write })
+            .Select(static each => each.Id)
+            ?? [EvidenceRules.Gap.Id];
+        return health is { CanWrite: true }
+            ? null
+            : $"[+]write failed: {string.Join(", ", causes.Distinct(StringComparer.Ordinal))}";
+    }
 
     private async Task<string?> SyncAsync(RequestContext exchange)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
@@ -9,17 +10,15 @@ namespace Graft.Server;
 /// </summary>
 internal sealed class ClusterReport(ClusterView cluster)
 {
-    /// <param name="status">This node's view of the group.</param>
-    /// <param name="evidence">The leaders' views and the members' reports.</param>
+    /// <param name="sample">The evaluation to display.</param>
     /// <param name="showsReports">Whether to describe each member by its own report (<c>scope=all</c>).</param>
-    internal JsonObject Of(GroupStatus status, HealthEvidence evidence, bool showsReports = false)
+    internal JsonObject Of(HealthSample sample, bool showsReports = false)
     {
-        (MembersView? view, MembersView? pages) = (evidence.Group?.View, evidence.Pages?.View);
+        (GroupStatus status, IReadOnlyList<MemberReport> known, HealthReport health, _) = sample;
+        (MembersView? view, MembersView? pages) = (health.Facts.Default.View, health.Facts.Pages?.View);
         var nodes = new JsonArray();
         int reachable = 0;
-        IReadOnlyList<MemberReport> known = evidence.Reports;
         IReadOnlyList<MemberReport>? reports = showsReports ? known : null;
-        List<SeenMember> all = [];
         foreach (Member member in status.Membership.Members)
         {
             MemberReport? report = reports?.FirstOrDefault(each => each.Node == member.Id);
@@ -27,20 +26,7 @@ internal sealed class ClusterReport(ClusterView cluster)
                 reports is null && view is not null && status.Role != Role.Leader && view.Leader == status.Leader
                     ? view.Find(member.Id)
                     : null;
-            bool isReachable = report is not null
-                ? report.Known is not null
-                : IsReachable(status, member.Id)
-                    || seen is { IsReachable: true }
-                    || (
-                        (status.Leader is null || view is null)
-                        && known.Any(each => each.Node == member.Id && each.Known is not null)
-                    );
-
-            // A frozen node's connections stay open.
-            isReachable &=
-                member.Id == status.Node
-                || (view?.Find(member.Id)?.IsReachable != false && pages?.Find(member.Id)?.IsReachable != false)
-                || MemberWatch.HasReported(member.Id, known);
+            bool isReachable = report is not null ? report.Known is not null : health.Facts.Find(member.Id)!.IsUp;
             reachable += isReachable && member.Role == MemberRole.Voter ? 1 : 0;
             JsonObject node = OfMember(
                 status,
@@ -53,31 +39,18 @@ internal sealed class ClusterReport(ClusterView cluster)
             string? name = shown is { Name.Length: > 0 } ? shown.Name : MemberWatch.NameOf(member.Id, known);
             node["name"] = name;
             AddProgress(node, shown);
-            ulong? lag = (ulong?)node["lag"];
             if (pages?.FindProgress(member.Id) is { } replica)
             {
                 var application = new JsonObject();
                 AddProgress(application, replica);
                 node["application"] = application;
-                lag = Math.Max(lag ?? 0, replica.Lag);
             }
 
-            bool isLagging = isReachable && evidence.IsLagging(member);
-            if (isLagging)
+            if (isReachable && health.Facts.Groups.Exists(group => group.IsLagging(member.Id)))
             {
                 node["lagging"] = true;
             }
 
-            all.Add(
-                new SeenMember(
-                    member,
-                    name ?? (string?)node["address"] ?? member.Id.ToString(),
-                    isReachable,
-                    lag,
-                    (long?)node["silent_seconds"] is { } silent ? TimeSpan.FromSeconds(silent) : null,
-                    isLagging
-                )
-            );
             if (report is not null)
             {
                 node["address"] ??= AddressOf(member.Id, reports!);
@@ -89,12 +62,6 @@ internal sealed class ClusterReport(ClusterView cluster)
         }
 
         MajorityQuorum quorum = status.Membership.Quorum.Incoming;
-        bool lacksReplica =
-            all.Exists(static member => member.IsLagging)
-            || (view is not null && pages?.HasVoterOutside(status.Membership) == true);
-        int spare = lacksReplica ? evidence.CountPossibleSpares(all) : reachable - quorum.Size;
-        string? gap = status.Leader is null ? null : evidence.FindGap(all);
-        int canLose = status.Leader is null ? 0 : Math.Min(spare, evidence.CountVerifiedSpares(all));
         return new JsonObject
         {
             ["observed_by"] = status.Node.ToString(),
@@ -113,12 +80,10 @@ internal sealed class ClusterReport(ClusterView cluster)
                 ["reachable"] = reachable,
                 ["tolerance"] = quorum.Tolerance,
             },
-            ["health"] = FindProblem(status, known, quorum, reachable, lacksReplica)
-                ?? (gap is null ? "HEALTHY" : "UNKNOWN"),
-            ["can_lose"] = Math.Max(0, canLose),
-            ["alarms"] = new JsonArray([
-                .. cluster.Alarms.Of(status, all, evidence, spare, gap).Select(static alarm => alarm.ToJson()),
-            ]),
+            ["health"] = health.Word,
+            ["can_lose"] = health.CanLose,
+            ["alarms"] = new JsonArray([.. sample.Problems.Select(AlarmOf)]),
+            ["can_write"] = health.CanWrite,
             ["explanation"] = status.Explain(),
         };
     }
@@ -146,29 +111,28 @@ internal sealed class ClusterReport(ClusterView cluster)
         };
     }
 
-    // Uses the same labels as graft status.
-    private static string? FindProblem(
-        GroupStatus status,
-        IReadOnlyList<MemberReport> reports,
-        MajorityQuorum quorum,
-        int reachable,
-        bool lacksReplica
-    ) =>
-        status.Leader is null || (status.Role == Role.Leader && reachable < quorum.Size)
-            ? reachable < quorum.Size
-                ? "NO QUORUM"
-                : "NO LEADER"
-            : reports.Count > 0
-            && reports.All(static report => report.Vitals is null or { IsHalted: true })
-            && reports.Any(static report => report.Vitals is { IsHalted: true })
-                ? "HALTED"
-                : reachable < quorum.Voters || lacksReplica
-                    ? "DEGRADED"
-                    : reports.Any(static report =>
-                        report.Vitals is { Trouble.Length: > 0 } or { IsDiskFull: true } or { BlockingWork.Length: > 0 }
-                    )
-                        ? "DEGRADED"
-                        : null;
+    internal static JsonObject Of(Condition condition) =>
+        new()
+        {
+            ["id"] = condition.Id,
+            ["question"] = Condition.KeyOf(condition.Kind.Question),
+            ["state"] = condition.StateKey,
+            ["node"] = condition.Node?.ToString(),
+            ["reason"] = condition.Reason,
+            ["remedy"] = condition.Remedy,
+            ["run"] = condition.Command,
+        };
+
+    private static JsonObject AlarmOf(HealthProblem problem) =>
+        new()
+        {
+            ["id"] = problem.Key,
+            ["level"] = problem.Condition.State == ConditionState.Failing ? "error" : "warning",
+            ["what"] = problem.Condition.Reason,
+            ["since"] = problem.Since.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
+            ["why"] = problem.Remedy,
+            ["command"] = problem.Condition.Command is { Length: > 0 } command ? command : null,
+        };
 
     // Adds a member's catch-up progress, which only the leader knows.
     private static void AddProgress(JsonObject node, MemberView? seen)
@@ -220,10 +184,6 @@ internal sealed class ClusterReport(ClusterView cluster)
 
     private static string NameOf(Member member) =>
         member.IsWitness ? "witness" : member.Role.ToString().ToLowerInvariant();
-
-    // The leader hears from all members. A follower knows only about itself and directly connected peers.
-    private bool IsReachable(GroupStatus status, NodeId node) =>
-        cluster.IsReachable(status, node) || Find(status, node) is { IsSilent: false };
 
     private static MemberStatus? Find(GroupStatus status, NodeId node) =>
         status.Raft?.Members.FirstOrDefault(member => member.Member.Id == node);

@@ -37,8 +37,8 @@ internal sealed class ClusterStatusCache(ClusterView cluster, Timeline timeline)
 
     private async Task<(GroupStatus Status, string Text)> BuildAsync()
     {
-        HealthEvidence evidence = await HealthEvidence.CollectAsync(cluster, cluster.Watch.PollAsync());
-        GroupStatus status = EventStream.WithoutJitter(await cluster.Group.StatusAsync());
-        return (status, EventWriter.Text(_report.Of(status, evidence)));
+        HealthSample sample = await cluster.Node.Health.SampleAsync(reusesReports: true);
+        GroupStatus status = EventStream.WithoutJitter(sample.Status);
+        return (status, EventWriter.Text(_report.Of(sample with { Status = status })));
     }
 }

@@ -83,7 +83,8 @@ internal sealed class LeaderApi(ClusterView cluster)
 
             if (pages is null && reports.Any(static report => report.Vitals?.IsProgramUp == true))
             {
-                return HealthEvidence.PageLagUnknown;
+                return "the replication lag of the application's data is unknown; "
+                    + "retry on a node that replicates that data";
             }
 
             string? obstacle = await LeadershipTransfers.PredictObstacleAsync(

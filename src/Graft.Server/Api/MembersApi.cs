@@ -28,8 +28,13 @@ internal sealed class MembersApi(ClusterView cluster)
             throw new RequestRefusedException("scope must be 'all' or omitted");
         }
 
-        HealthEvidence evidence = await HealthEvidence.CollectAsync(cluster, cluster.Watch.QueryAsync());
-        JsonObject all = _report.Of(await cluster.Group.StatusAsync(), evidence, showsReports: scope is not null);
+        HealthSample sample = await cluster.Node.Health.SampleAsync();
+        JsonObject all = _report.Of(sample, showsReports: scope is not null);
+
+        // The status event omits this list, because the console displays the alarms.
+        all["conditions"] = new JsonArray([
+            .. sample.Health.Conditions.Where(static each => each.State != ConditionState.Ok).Select(ClusterReport.Of),
+        ]);
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, all));
     }
 

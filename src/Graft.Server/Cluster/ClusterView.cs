@@ -20,8 +20,20 @@ internal sealed class ClusterView
     internal ClusterView(GraftNode node, NodeAddress address, ServerOptions options, Timeline timeline)
     {
         (Node, Group, Address, Options) = (node, node.Group(), address, options);
-        (Leader, PageLeader) = (new LeaderView(() => Group), new LeaderView(node.FindDependentGroup));
-        (Watch, Alarms) = (new MemberWatch(this), new ClusterAlarms(this, timeline));
+        node.Health.Supplement = facts =>
+        {
+            DateTimeOffset now = TimeProvider.System.GetUtcNow();
+            return facts with
+            {
+                CommandSuffix = $" -c {address}",
+                Age = now - timeline.Begin ?? facts.Age,
+                RecentElections = timeline
+                    .Read(long.MaxValue, 100)
+                    .Where(each => each.Kind == "leader" && now - each.Time < TimeSpan.FromMinutes(10))
+                    .DistinctBy(static each => each.Term)
+                    .Count(),
+            };
+        };
     }
 
     internal GraftNode Node { get; }
@@ -46,18 +58,6 @@ internal sealed class ClusterView
 
     /// <summary>Whether this node was started with <c>graft run</c>.</summary>
     internal bool HasApplication { get; init; }
-
-    /// <summary>The leader's view of the members, cached for callers that can't wait.</summary>
-    internal LeaderView Leader { get; }
-
-    /// <summary>Like <see cref="Leader"/>, for the group that replicates the data of <c>graft run</c>.</summary>
-    internal LeaderView PageLeader { get; }
-
-    /// <summary>The members' own status reports.</summary>
-    internal MemberWatch Watch { get; }
-
-    /// <summary>The conditions that need an operator's attention.</summary>
-    internal ClusterAlarms Alarms { get; }
 
     /// <summary>
     /// A warning that the nodes in this node's join list belong to another cluster. Empty if none of them does.

@@ -8,8 +8,6 @@ public sealed partial class GraftServer
 {
     private void LogSecrets(string text) => Write(Log.Secrets, text);
 
-    private void LogCertificate(string text) => Write(Log.Ends, text);
-
     private void LogCollector(string text) => Write(Log.Collects, text);
 
     private void LogArchive(string text)
@@ -72,9 +70,6 @@ public sealed partial class GraftServer
 
         [LoggerMessage(1403, LogLevel.Warning, "{What}")]
         internal static partial void Waits(ILogger logger, string what);
-
-        [LoggerMessage(1404, LogLevel.Warning, "{What}")]
-        internal static partial void Ends(ILogger logger, string what);
 
         [LoggerMessage(1405, LogLevel.Warning, "{What}")]
         internal static partial void Collects(ILogger logger, string what);

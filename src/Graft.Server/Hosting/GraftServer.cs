@@ -487,13 +487,10 @@ public sealed partial class GraftServer : IAsyncDisposable
     private async Task ReauthorizeAsync(GraftNode node, NodeAuthenticator authenticator)
     {
         using var timer = new PeriodicTimer(ReauthorizeInterval);
-        var certificate = new CertificateWatch(() => node.CertificateExpires, TimeProvider.System, LogCertificate);
         try
         {
             do
             {
-                certificate.Check();
-
                 // Reading the account state starts the catch-up check, so even a node without clients detects when
                 // catch-up is complete.
                 _ = authenticator.State();

@@ -98,7 +98,14 @@ internal static class RouteTable
             },
             new Route("/snapshot", RequiredPermission.Administrator) { Post = administration.SnapshotAsync },
             new Route("/reap", RequiredPermission.Administrator) { Post = AdministrationApi.ReapAsync },
-            new Route("/metrics", RequiredPermission.Login) { Get = services.Metrics.WriteAsync },
+            new Route("/metrics", RequiredPermission.Login)
+            {
+                Get = async exchange =>
+                {
+                    await services.Cluster.Node.Health.RefreshAsync();
+                    await services.Metrics.WriteAsync(exchange);
+                },
+            },
         ];
     }
 

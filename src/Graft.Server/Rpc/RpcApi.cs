@@ -167,10 +167,7 @@ internal sealed class RpcApi(
         }
         else if (request.Service.Length == 0 || request.Service == Group.FullName)
         {
-            DefaultHttpContext context = ContextOf(exchange, default);
-            using RequestContext inner = begin(context, QueryParameters.Parse(""));
-            await administration.ReadyAsync(inner);
-            serves = context.Response.StatusCode == StatusCodes.Status200OK;
+            serves = await administration.FindObstacleAsync(exchange.Aborted) is null;
         }
         else
         {

@@ -47,7 +47,12 @@ internal sealed class HealthReport
 
     /// <summary>Every kind of condition.</summary>
     internal static IReadOnlyList<ConditionKind> Catalog { get; } =
-    [.. QuorumRules.Kinds, .. RuleSets.SelectMany(static rules => rules.Kinds), .. RestartRules.Kinds];
+    [
+        .. QuorumRules.Kinds,
+        .. RuleSets.SelectMany(static rules => rules.Kinds),
+        .. RestartRules.Kinds,
+        .. ServingRules.Kinds,
+    ];
 
     internal ClusterFacts Facts { get; }
 

@@ -4,7 +4,7 @@ namespace Graft;
 
 /// <summary>
 /// A readiness health check that reports whether the node can serve requests (<see cref="NodeStatus.IsReady"/>). The
-/// result's data describes the status of each group.
+/// result's data describes the status of each group, and the health conditions that are not ok.
 /// </summary>
 /// <remarks>
 /// Registered as <c>graft-ready</c> with the tag <c>ready</c> in a host that calls <c>AddHealthChecks()</c>. The check
@@ -17,8 +17,8 @@ public sealed class GraftReadiness : IHealthCheck
     internal GraftReadiness(IEnumerable<HostedNode> nodes) => _nodes = [.. nodes];
 
     /// <summary>
-    /// Returns unhealthy, with the reason, while a node of the host is starting or cannot serve one of its groups;
-    /// otherwise healthy.
+    /// Returns unhealthy, with the reason, while a node of the host is starting or cannot serve one of its groups.
+    /// Returns degraded while the node serves reads but it or the cluster cannot store writes; otherwise healthy.
     /// </summary>
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
@@ -27,6 +27,7 @@ public sealed class GraftReadiness : IHealthCheck
     {
         var data = new Dictionary<string, object>(StringComparer.Ordinal);
         string? reason = null;
+        string? degradation = null;
         foreach (HostedNode hosted in _nodes)
         {
             if (hosted.Node is not { } node)
@@ -39,13 +40,24 @@ public sealed class GraftReadiness : IHealthCheck
 
             // Make the wait cancelable: a group whose actor never gets to run would otherwise hang the check.
             NodeStatus status = await node.StatusAsync().WaitAsync(cancellationToken);
-            reason ??= status.IsReady ? null : status.Explain();
+            reason ??= ServingRules.FindObstacle(status) is { } obstacle ? $"{obstacle.Reason}." : null;
+            foreach ((string key, Condition condition, _) in node.Health.Latest?.Problems ?? [])
+            {
+                data.Add($"{node.Id} {key}", $"{condition.StateKey}: {condition.Reason}");
+                if (condition.Kind == QuorumRules.Unwritable || (condition.DisablesMember && condition.Node == node.Id))
+                {
+                    degradation ??= condition.Reason;
+                }
+            }
+
             foreach (GroupStatus group in status.Groups)
             {
                 data.Add($"{group.Node} {group.Group}", group.Explain());
             }
         }
 
-        return reason is null ? HealthCheckResult.Healthy(data: data) : HealthCheckResult.Unhealthy(reason, data: data);
+        return reason is not null ? HealthCheckResult.Unhealthy(reason, data: data)
+            : degradation is not null ? HealthCheckResult.Degraded(degradation, data: data)
+            : HealthCheckResult.Healthy(data: data);
     }
 }

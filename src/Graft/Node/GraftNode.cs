@@ -110,6 +110,17 @@ public sealed partial class GraftNode : IAsyncDisposable
             },
         };
         _leaving = new Leaving(runtime, _leaderRequests);
+        var members = new MemberWatch(
+            timeout => AskMembersAsync(DefaultGroup, timeout, CancellationToken.None),
+            AskPeersAsync,
+            runtime.Clock.Time
+        );
+        Health = new HealthMonitor(
+            runtime,
+            new FactCollector(runtime, _leaderRequests, options.DependentGroup),
+            members
+        );
+        runtime.Meters.Health.Read = () => Health.Latest?.Health;
         runtime.Meters.PriorityOf = _priorities.StateOf;
         runtime.Meters.CertificateTime = () =>
             CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
@@ -117,6 +128,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     }
 
     internal NodeRuntime Runtime => _runtime;
+
+    internal HealthMonitor Health { get; }
 
     /// <summary>Returns <see cref="NodeOptions.DependentGroup"/>, if that group exists on this node.</summary>
     internal GraftGroup? FindDependentGroup() =>
@@ -527,6 +540,12 @@ public sealed partial class GraftNode : IAsyncDisposable
 
         _isUp = true;
         _maintenance.Begin(missing);
+
+        // A simulation's messages must not depend on whether the process has a metrics listener.
+        if (!_runtime.Scheduler.IsSimulated)
+        {
+            _ = _runtime.RunUntilStopAsync(() => Health.RunAsync(_stopping.Token));
+        }
     }
 
     private GraftGroup Handle(GroupActor group) => new(group, _leaderRequests, _runtime.Clock.Time);

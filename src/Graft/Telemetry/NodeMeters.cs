@@ -67,6 +67,7 @@ internal sealed class NodeMeters : IDisposable
     {
         var options = new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] };
         _meter = factory?.Create(options) ?? new Meter(options);
+        Health = new HealthGauges(_meter, node);
         WriteDuration = Durations(
             "graft.write.duration",
             "Write latency from the call to the outcome, on the node that received the request."
@@ -144,6 +145,8 @@ internal sealed class NodeMeters : IDisposable
     }
 
     internal Meter Meter => _meter;
+
+    internal HealthGauges Health { get; }
 
     internal Histogram<double> WriteDuration { get; }
 

@@ -73,23 +73,15 @@ test('A short period stays visible next to a long one', () => {
   assert.ok(place(43200000) < place(86400000));
 });
 
-test('The health names how many voters may still fail', () => {
-  assert.deepEqual(
-    [cluster(3, 3), cluster(3, 2), cluster(5, 4), cluster(3, 1), cluster(3, 2, null)].map(each => {
-      const { word, canLose } = verdict(each);
-      return [word, canLose];
-    }),
-    [
-      ['Healthy', 1],
-      ['Degraded', 0],
-      ['Degraded', 1],
-      ['No quorum', 0],
-      ['No leader', 0],
-    ],
-  );
+test('The page displays the evaluation of the node, and makes none of its own', () => {
+  assert.equal(verdict(cluster(3, 3)).word, 'Unknown');
+  assert.match(verdict({ ...cluster(5, 4), health: 'DEGRADED', can_lose: 1 }).sentence, /tolerates 1 voter failure/);
+  const full = verdict({ ...cluster(3, 3), health: 'DEGRADED', can_lose: 0, can_write: false });
+  assert.deepEqual([full.level, full.canLose], ['error', 0]);
+  assert.match(full.sentence, /^Writes fail/);
 });
 
-test('The health reported by the node overrides the health computed by the page', () => {
+test('A halted cluster shows the explanation of the node', () => {
   assert.equal(
     verdict({ ...cluster(3, 3), health: 'HALTED', explanation: 'It applies nothing.' }).sentence,
     'It applies nothing.',

@@ -41,6 +41,13 @@ internal sealed class Installation(CancellationToken cancellation)
         {
             Prerequisite.RequireProgram("apt-get");
             string? error = await TryAsync(folder, "apt-get", ["download", "-qq", .. packages]);
+            if (Directory.GetFiles(folder, "*.deb").Length == 0 && Environment.IsPrivilegedProcess)
+            {
+                // The package index may be missing or outdated.
+                await RunAsync("", "apt-get", "update", "-qq");
+                error = await TryAsync(folder, "apt-get", ["download", "-qq", .. packages]);
+            }
+
             Prerequisite.Require(error is null, $"Could not download {name} with apt-get: {error}");
             foreach (string package in Directory.GetFiles(folder, "*.deb"))
             {

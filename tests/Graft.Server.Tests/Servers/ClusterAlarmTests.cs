@@ -25,7 +25,7 @@ public sealed class ClusterAlarmTests
         JsonNode down = alone["alarms"]!
             .AsArray()
             .Single(alarm => (string?)alarm!["id"] == $"down {lost.Server.Node.Id}")!;
-        Assert.StartsWith("restart the node", (string?)down["why"], StringComparison.Ordinal);
+        Assert.StartsWith("Restart the node", (string?)down["why"], StringComparison.Ordinal);
         Assert.DoesNotContain("remove", (string?)down["command"], StringComparison.Ordinal);
         JsonNode first = alone["alarms"]![0]!;
         Assert.Equal("error", (string?)first["level"]);

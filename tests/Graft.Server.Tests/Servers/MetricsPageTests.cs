@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Graft.Network.Tests.Sockets;
 using Graft.Testing;
 
@@ -38,6 +39,33 @@ public sealed class MetricsPageTests
     }
 
     [Fact]
+    public async Task A_scrape_shows_the_health_and_the_free_disk_space()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+
+        foreach (
+            string series in (string[])
+                [
+                    @"graft_health_writable\{.*\} 1",
+                    @"graft_health_condition\{.*""single-voter"",graft_question=""write""\} 1",
+                    @"graft_health_node_condition\{.*""trouble"".*\} 0",
+                    @"graft_disk_free_bytes\{.*\} \d+",
+                ]
+        )
+        {
+            await Poll.UntilAsync(
+                () => server.Client.GetAsync("/metrics"),
+                page => Regex.IsMatch(page, $"\n{series}\n", RegexOptions.None, HangLimit.Duration)
+            );
+        }
+
+        await Poll.UntilAsync(
+            () => server.Client.GetAsync("/readyz?write"),
+            static text => text.EndsWith("[+]write ok", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task Two_scrapers_at_the_same_time_get_whole_answers()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
@@ -55,31 +83,14 @@ public sealed class MetricsPageTests
     }
 
     [Fact]
-    public async Task Certificate_expiry_has_a_metric_and_daily_warnings_for_30_days()
+    public async Task Certificate_expiry_has_a_metric()
     {
         using var certificates = new Certificates();
         await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
             options.Tls = certificates.For("n1") with { RequiresClientCertificate = false }
         );
-        DateTimeOffset end = server.Server.Node.CertificateExpires!.Value;
         using var page = new MetricsPage(server.Server.Node.Id);
         Assert.Matches("\ngraft_certificate_remaining_seconds\\{[^}]*\\} 3[0-9]{7}[.0-9]*\n", page.Render());
-
-        var clock = new StillClock();
-        List<string> said = [];
-        var watch = new CertificateWatch(() => end, clock, said.Add);
-        clock.Advance(end - clock.GetUtcNow() - TimeSpan.FromDays(30.5));
-        watch.Check();
-        Assert.Empty(said);
-
-        clock.Advance(TimeSpan.FromDays(1));
-        watch.Check();
-        watch.Check();
-        Assert.Contains("expires at", Assert.Single(said), StringComparison.Ordinal);
-
-        clock.Advance(TimeSpan.FromDays(30));
-        watch.Check();
-        Assert.Contains("expired at", said[1], StringComparison.Ordinal);
     }
 
     private static string[] NamesOf(string page) =>

@@ -1,5 +1,5 @@
 // @ts-check
-// Summarizes cluster health as a label, a sentence, and the number of voters that can fail.
+// Displays the node's health evaluation as a label, a sentence, and the number of voters that can fail.
 
 import { span } from '../core/format.js';
 import { live, silence } from '../core/live.js';
@@ -21,33 +21,29 @@ const words = {
 
 /** @param {Cluster} cluster @returns {Verdict} */
 export function verdict(cluster) {
-  const { voters, needed, reachable } = cluster.quorum;
-  const canLose = Math.max(0, cluster.can_lose ?? reachable - needed);
-  const health =
-    reachable < needed
-      ? 'NO QUORUM'
-      : cluster.leader === null
-        ? 'NO LEADER'
-        : reachable < voters
-          ? 'DEGRADED'
-          : 'HEALTHY';
-  const [level, word] = words[cluster.health ?? health] ?? words[health];
-  return { level, word, canLose, sentence: sentenceOf(cluster, word, canLose) };
+  const canLose = cluster.can_lose ?? 0;
+  const [level, word] = words[cluster.health ?? ''] ?? words.UNKNOWN;
+  const isBlocked = word === 'Degraded' && cluster.can_write === false;
+  return { level: isBlocked ? 'error' : level, word, canLose, sentence: sentenceOf(cluster, word, canLose) };
 }
 
 /** @param {Cluster} cluster @param {string} word @param {number} canLose */
-function sentenceOf({ quorum: { voters, needed, reachable }, explanation }, word, canLose) {
+function sentenceOf({ quorum: { voters, needed, reachable }, explanation, can_write: canWrite }, word, canLose) {
   const up = `${reachable === voters ? 'All' : `${reachable} of`} ${voters} voters are up.`;
   switch (word) {
     case 'Halted':
       return explanation;
     case 'Unknown':
-      return 'No problem was found, but this node could not verify that every voter is up to date.';
+      return 'No problem was found, but this node could not verify every health condition.';
     case 'No quorum':
       return `${reachable} of ${voters} voters reachable, but a quorum requires ${needed}. Writes are unavailable.`;
     case 'No leader':
       return 'A leader election is in progress. Writes wait until a leader is elected.';
     default:
+      if (canWrite === false) {
+        return 'Writes fail or wait until the reported problems are resolved.';
+      }
+
       return voters === 1
         ? 'The cluster has one voter. If it fails, writes are unavailable until it recovers.'
         : canLose === 0

@@ -1,12 +1,13 @@
-namespace Graft.Server;
+using Graft.Network;
+
+namespace Graft;
 
 /// <summary>Caches the leader's view of the members, with one query shared by all callers. Thread-safe.</summary>
 /// <remarks>
 /// Followers don't normally contact each other, so a follower doesn't know whether the others are up. If the leader has
 /// just died, callers get the cached view instead of blocking.
 /// </remarks>
-/// <param name="findGroup">Returns the group, or null if this node doesn't have it.</param>
-internal sealed class LeaderView(Func<GraftGroup?> findGroup)
+internal sealed class LeaderView(GroupActor group, LeaderRequests leaders, TimeProvider time)
 {
     // Kept short because the status page must load quickly even when the leader is gone.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMilliseconds(30);
@@ -28,9 +29,9 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
     private long _at;
 
     /// <summary>Returns the leader's view, or null if no leader is known or the leader hasn't responded yet.</summary>
-    internal async ValueTask<GroupProgress?> GetAsync()
+    internal async Task<GroupProgress?> GetAsync()
     {
-        if (findGroup() is not { Leader: { } leader } group)
+        if (group.View.Leader is not { } leader)
         {
             return null;
         }
@@ -44,12 +45,12 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
         lock (_gate)
         {
             // The query is shared, so don't tie it to the first caller's cancellation token.
-            refresh = _refresh = _refresh.IsCompleted ? RefreshAsync(group) : _refresh;
+            refresh = _refresh = _refresh.IsCompleted ? RefreshAsync() : _refresh;
         }
 
         // Without any view, other members would appear to be down, and the health would be unknown.
         GroupProgress? earlier = Find(leader, AgeMax);
-        await (earlier is null ? refresh : Task.WhenAny(refresh, Task.Delay(WaitTimeout, CancellationToken.None)));
+        await (earlier is null ? refresh : BoundedWait.ForAsync(refresh, WaitTimeout, time));
         return Find(leader, AgeMax) ?? earlier;
     }
 
@@ -57,17 +58,37 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
     {
         lock (_gate)
         {
-            return _last?.View.Leader == leader && TimeProvider.System.GetElapsedTime(_at) <= age ? _last : null;
+            return _last?.View.Leader == leader && time.GetElapsedTime(_at) <= age ? _last : null;
+        }
+    }
+
+    // The leader responds from memory, so a quiesced group stays quiesced.
+    private async Task<MembersView?> QueryAsync()
+    {
+        try
+        {
+            WriteResult result = await leaders.RequestAsync(
+                group,
+                CallMethod.ListMembers,
+                default,
+                MemberWatch.QueryTimeout,
+                hops: 0,
+                CancellationToken.None
+            );
+            return MembersView.TryRead(result.Answer.Span);
+        }
+        catch (GraftException)
+        {
+            return null;
         }
     }
 
     // Only one refresh runs at a time, so the history needs no lock.
-    private async Task RefreshAsync(GraftGroup group)
+    private async Task RefreshAsync()
     {
-        TimeProvider time = TimeProvider.System;
         long began = time.GetTimestamp();
         GroupProgress? progress = null;
-        while (await ClusterView.QueryLeaderAsync(group, CancellationToken.None) is { } view)
+        while (await QueryAsync() is { } view)
         {
             progress = _history.Record(view, time.GetElapsedTime(0));
             if (!progress.IsInconclusive || time.GetElapsedTime(began) >= SettleTimeout)
@@ -75,7 +96,7 @@ internal sealed class LeaderView(Func<GraftGroup?> findGroup)
                 break;
             }
 
-            await Task.Delay(SettleInterval, CancellationToken.None);
+            await Task.Delay(SettleInterval, time, CancellationToken.None);
         }
 
         if (progress is not null)

@@ -1,14 +1,23 @@
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>
 /// Polls the members for their own status reports, periodically and only while callers ask for them. Thread-safe.
 /// </summary>
 /// <remarks>Works without a leader. Concurrent callers share one query.</remarks>
-internal sealed class MemberWatch(ClusterView cluster)
+/// <param name="queryAll">Queries all members of the default group, given a timeout.</param>
+/// <param name="queryPeers">Queries those members except for this node.</param>
+/// <param name="time">The node's clock.</param>
+internal sealed class MemberWatch(
+    Func<TimeSpan, Task<IReadOnlyList<MemberReport>>> queryAll,
+    Func<TimeSpan, Task<MemberReport[]>> queryPeers,
+    TimeProvider time
+)
 {
+    internal static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     // Poll more often without a leader, when this is the only way to learn which members are up.
@@ -41,17 +50,17 @@ internal sealed class MemberWatch(ClusterView cluster)
     }
 
     /// <summary>Returns recent reports, and refreshes them in the background. Waits only if there are none.</summary>
-    internal Task<IReadOnlyList<MemberReport>> PollAsync()
+    internal Task<IReadOnlyList<MemberReport>> PollAsync(bool hasLeader)
     {
         lock (_gate)
         {
-            TimeSpan age = _at is { } at ? TimeProvider.System.GetElapsedTime(at) : TimeSpan.MaxValue;
+            TimeSpan age = _at is { } at ? time.GetElapsedTime(at) : TimeSpan.MaxValue;
             if (age > AgeMax)
             {
                 return QueryAsync();
             }
 
-            if (age >= (cluster.Group.Leader is null ? LeaderlessInterval : Interval))
+            if (age >= (hasLeader ? Interval : LeaderlessInterval))
             {
                 _ = QueryAsync();
             }
@@ -81,21 +90,26 @@ internal sealed class MemberWatch(ClusterView cluster)
         return null;
     }
 
+    private async Task<IReadOnlyList<MemberReport>> QueryAllAsync()
+    {
+        // This node's report may block, which must not happen under the lock.
+        await Task.Yield();
+        return await queryAll(QueryTimeout);
+    }
+
     private async Task<IReadOnlyList<MemberReport>> RefreshAsync()
     {
         // Don't pile up queries behind one that is stuck.
         if (_query is not { IsCompleted: false })
         {
-            _query = Task.Run(() => cluster.QueryMembersAsync(CancellationToken.None), CancellationToken.None);
+            _query = QueryAllAsync();
         }
 
         IReadOnlyList<MemberReport> reports = [];
         try
         {
-            await ((Task)_query)
-                .WaitAsync(OwnReportTimeout, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            reports = _query.IsCompleted ? await _query : await cluster.Node.AskPeersAsync(ClusterView.QueryTimeout);
+            await BoundedWait.ForAsync(_query, OwnReportTimeout, time);
+            reports = _query.IsCompletedSuccessfully ? await _query : await queryPeers(QueryTimeout);
         }
         catch (Exception exception)
             when (exception is GraftException or ArgumentException or OperationCanceledException)
@@ -105,7 +119,7 @@ internal sealed class MemberWatch(ClusterView cluster)
 
         lock (_gate)
         {
-            (_last, _at) = (reports, TimeProvider.System.GetTimestamp());
+            (_last, _at) = (reports, time.GetTimestamp());
         }
 
         return reports;

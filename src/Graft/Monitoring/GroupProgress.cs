@@ -1,7 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>A leader's view of a group, with the log positions against which the voters' progress is judged.</summary>
 /// <remarks>A voter between the two positions is neither known to lag nor known to be up to date.</remarks>
@@ -13,6 +13,14 @@ internal sealed record GroupProgress(MembersView View, LogIndex Overdue, LogInde
     /// <summary>Whether a responsive voter is between the two positions, so that a newer view would help.</summary>
     internal bool IsInconclusive =>
         View.Members.Any(member => View.IsUp(member) && !IsLagging(member.Node) && !IsUpToDate(member.Node));
+
+    /// <summary>Classifies the nodes that are expected to vote in the group.</summary>
+    internal GroupFacts ToFacts(GroupId group, Member[] voters) =>
+        new(group, View)
+        {
+            Lagging = [.. from voter in voters where !voter.IsWitness && IsLagging(voter.Id) select voter.Id],
+            Unverified = [.. from voter in voters where !IsLagging(voter.Id) && !IsUpToDate(voter.Id) select voter.Id],
+        };
 
     /// <summary>Returns whether a node is known to be unable to acknowledge new writes.</summary>
     internal bool IsLagging(NodeId node) =>

@@ -1,7 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>
 /// Finds lagging voters by the rule of <c>graft status</c>, but from earlier views of a group instead of by waiting.

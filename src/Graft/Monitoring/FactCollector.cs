@@ -1,0 +1,117 @@
+using System.Runtime.CompilerServices;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Collects <see cref="ClusterFacts"/> inside a node. Thread-safe.</summary>
+/// <remarks>
+/// Of an application's other groups, a node covers those that it leads and those without a leader. The number of
+/// messages therefore doesn't depend on the number of groups.
+/// </remarks>
+/// <param name="runtime">The node's groups.</param>
+/// <param name="leaders">Queries the groups' leaders.</param>
+/// <param name="pageGroup">The group that replicates the data of <c>graft run</c>, or null.</param>
+internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders, GroupId? pageGroup)
+{
+    private readonly ConditionalWeakTable<GroupActor, LeaderView> _views = [];
+
+    /// <summary>Queries the groups' leaders while a query for the members' reports is running.</summary>
+    internal async Task<(GroupStatus Status, ClusterFacts Facts)> CollectAsync(
+        GroupActor first,
+        Task<IReadOnlyList<MemberReport>> reporting
+    )
+    {
+        Task<GroupProgress?>? paging =
+            pageGroup is { } id && runtime.Find(id) is { } dependent ? QueryAsync(dependent) : null;
+        Task<GroupFacts?[]> others = ContextTasks.WhenAllAsync(
+            runtime.AllGroups().Where(IsCovered).Select(DescribeAsync)
+        );
+        GroupProgress? progress = await QueryAsync(first);
+        GroupProgress? pages = paging is null ? null : await paging;
+        IReadOnlyList<MemberReport> reports = await reporting;
+        GroupStatus status = await first.GetGroupStatusAsync();
+        progress = progress?.View.Leader == status.Leader ? progress : null;
+        MemberFacts[] members =
+        [
+            .. status
+                .Membership.Members.ToArray()
+                .Select(member => Describe(member, status, progress?.View, pages?.View, reports)),
+        ];
+
+        // The view is cached, so a member that has only just been promoted doesn't count as lagging.
+        Member[] voters =
+        [
+            .. from member in members
+            where
+                member is { IsUp: true, Member.IsVoter: true }
+                && progress?.View.Find(member.Id) is { Member.IsVoter: true }
+            select member.Member,
+        ];
+        var facts = new ClusterFacts(
+            status.Membership,
+            members,
+            progress?.ToFacts(first.Id, voters) ?? new(first.Id, null)
+        )
+        {
+            HearsLeader = status.Leader is not null,
+            Others = [.. (await others).OfType<GroupFacts>()],
+        };
+        return (
+            status,
+            facts with
+            {
+                Pages = pages?.ToFacts(pageGroup!.Value, Array.FindAll(voters, static voter => !voter.IsWitness))
+                    ?? (facts.HasProgram ? new(pageGroup ?? default, null) : null),
+            }
+        );
+    }
+
+    private static MemberFacts Describe(
+        Member member,
+        GroupStatus status,
+        MembersView? view,
+        MembersView? pages,
+        IReadOnlyList<MemberReport> reports
+    )
+    {
+        MemberReport? report = reports.FirstOrDefault(each => each.Node == member.Id);
+        PeerStatus? peer = status.Peers.FirstOrDefault(each => each.Node == member.Id);
+        bool responds = member.Id == status.Node || report?.Known is not null;
+        if (view?.Find(member.Id) is { } seen)
+        {
+            // Either group's leader may be the first to notice a frozen node.
+            bool isUp = responds
+                ? seen.IsReachable || view.IsUp(seen)
+                : view.IsUp(seen) && pages?.Find(member.Id)?.IsReachable != false;
+            return new MemberFacts(member, MemberText.Name(seen), isUp, report?.Vitals);
+        }
+
+        string name = MemberWatch.NameOf(member.Id, reports) ?? peer?.Address?.ToString() ?? member.Id.ToString();
+        return new MemberFacts(
+            member,
+            name,
+            responds || (status.Leader is not null && peer?.Link is { IsConnected: true }),
+            report?.Vitals
+        );
+    }
+
+    private bool IsCovered(GroupActor group) =>
+        group.Id != GroupRegistry.First
+        && group.Id != pageGroup
+        && group.View is { Removed: null } and ({ Role: Role.Leader } or { Leader: null })
+        && group.View.Membership.Contains(runtime.Identity.Node);
+
+    // Returns null if another node has become the group's leader meanwhile.
+    private async Task<GroupFacts?> DescribeAsync(GroupActor group) =>
+        await QueryAsync(group) is { View: var view } progress
+            ? progress.ToFacts(
+                group.Id,
+                [.. from each in view.Members where each.Member.IsVoter && view.IsUp(each) select each.Member]
+            )
+        : IsCovered(group) ? new GroupFacts(group.Id, null)
+        : null;
+
+    private Task<GroupProgress?> QueryAsync(GroupActor group) =>
+        _views.GetValue(group, each => new LeaderView(each, leaders, runtime.Clock.Time)).GetAsync();
+}
