@@ -205,6 +205,7 @@ internal static class Repository
             "Backups",
             "Network",
             "Monitoring",
+            "Members",
             "Node",
             "External",
             "Typed",

@@ -103,24 +103,46 @@ public sealed class KnownGroupsTests
             );
         });
 
+    // An older node rejects the first request, whose flag it doesn't know.
     [Theory]
-    [InlineData(int.MaxValue, "g100: created or changed while this command was running")]
-    [InlineData(1, "g100: no leader responded")]
-    [InlineData(0, OtherGroups.NotListed)]
-    public void A_group_that_is_created_after_the_plan_leaves_the_change_incomplete(int served, string fact) =>
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_group_that_is_created_after_the_plan_is_changed_too(bool isOlder) =>
         Play(async () =>
         {
             MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
             Invocation run = NewInvocation();
-            var request = new MembersRequest(MembershipChange.None.Remove(_nodes[1].Id));
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
-            GroupChange change = await GroupChange.PlanAsync(run, groups, request, Cancellation);
             await CreateShardAsync();
-            int calls = 0;
-            _guards[0].Reject = _guards[1].Reject = _ => Interlocked.Increment(ref calls) > served ? Busy : null;
+            int changes = 0;
+            _guards[0].Reject = method =>
+                isOlder && method == CallMethod.ChangeMembers && ++changes == 1 ? Unknown : null;
+
+            await RemoveAsync(run, view, groups, _nodes[1]);
+
+            Assert.False(_nodes[0].Group(Shard).Members.Contains(_nodes[1].Id));
+        });
+
+    [Theory]
+    [InlineData(2, "in group g100: no leader responded")]
+    [InlineData(1, $"in the other groups: {OtherGroups.NotListed}")]
+    public void A_change_that_an_older_node_does_not_confirm_in_every_group_is_incomplete(int served, string fact) =>
+        Play(async () =>
+        {
+            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
+            Invocation run = NewInvocation();
+            OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
+            await CreateShardAsync();
+
+            // Each round queries the default group, the list of groups, and then the shard.
+            (int changes, int queries) = (0, 0);
+            _guards[0].Reject = method =>
+                method == CallMethod.ChangeMembers ? (++changes == 1 ? Unknown : null)
+                : changes > 1 && ++queries % (served + 1) == 0 ? Busy
+                : null;
 
             FailureException failed = await Assert.ThrowsAsync<FailureException>(() =>
-                change.CheckNewGroupsAsync(run, view, request, "remove", Cancellation)
+                RemoveAsync(run, view, groups, _nodes[1])
             );
 
             Assert.Equal((FailureCode.Incomplete, fact), (failed.Failure.Code, failed.Failure.Facts[0]));
@@ -171,11 +193,9 @@ public sealed class KnownGroupsTests
             view = WithSecond(view, static member => member with { Address = "" });
             TestTerminal terminal = _cluster.NewTerminal();
             Invocation run = GraftProgram.Read(Arguments("status"), terminal.Terminal);
-            var request = new MembersRequest(MembershipChange.None.Remove(_nodes[0].Id));
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
-            GroupChange change = await GroupChange.PlanAsync(run, groups, request, Cancellation);
 
-            await change.CheckNewGroupsAsync(run, view, request, "remove", Cancellation);
+            await RemoveAsync(run, view, groups, _nodes[0]);
 
             Assert.Contains("no remaining member is reachable", terminal.Talk, StringComparison.Ordinal);
         });
@@ -194,6 +214,13 @@ public sealed class KnownGroupsTests
             Assert.Contains("other than the default group is unknown", doctor.Out, StringComparison.Ordinal);
             Assert.Contains("1 of 1 voter up", doctor.Out, StringComparison.Ordinal);
         });
+
+    private static async Task RemoveAsync(Invocation run, MembersView view, OtherGroups groups, GraftNode node)
+    {
+        await using var connection = new Connection(run);
+        var request = new MembersRequest(MembershipChange.None.Remove(node.Id));
+        await MemberChange.ApplyAsync(run, connection, view, groups, "remove", request, Cancellation);
+    }
 
     private void Play(Func<Task> test) =>
         MemoryCluster.Play(async cluster =>

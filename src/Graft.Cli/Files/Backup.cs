@@ -137,7 +137,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     {
         GroupInfo? seen = await connection.TryDescribeAsync(cancellation);
         IEnumerable<NodeAddress> others = (seen?.Addresses ?? [])
-            .Where(static row => row.Address.Length > 0)
+            .Where(static row => NodeAddress.TryParse(row.Address, out _, out _))
             .Select(static row => NodeAddress.Parse(row.Address));
         return [.. run.Seeds.Addresses.Concat(others).Distinct()];
     }

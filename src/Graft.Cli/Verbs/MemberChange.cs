@@ -57,7 +57,7 @@ internal static class MemberChange
         {
             MembersView view = await connection.ListMembersAsync(cancellation);
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
-            MemberView member = GroupChange.FindMember(view, groups, run.Typed.GetValue(target)!);
+            MemberView member = FindMember(view, groups, run.Typed.GetValue(target)!);
             (string summary, MembersRequest request) = change(
                 NodeNames.Distinct(groups.WithAllMembers(view), member),
                 run.Typed
@@ -98,35 +98,41 @@ internal static class MemberChange
 
         // An earlier change may have covered only the default group.
         bool skipsDefault =
-            !GroupChange.IsNeeded(plan.Now, request)
-            && (groups.Leaderless.Count > 0 || groups.Led.Any(row => GroupChange.IsNeeded(row.View, request)));
+            !MembershipSteps.IsNeeded(request, plan.Now.Membership)
+            && (
+                groups.Leaderless.Count > 0
+                || groups.Led.Any(row => MembershipSteps.IsNeeded(request, row.View.Membership))
+            );
         bool isRefused = plan.IsRefused && !skipsDefault;
-        GroupChange others = await GroupChange.PlanAsync(
+        GroupPlans others = await PlanOthersAsync(
             run,
+            connection,
+            plan.Now,
             isRefused ? OtherGroups.None : groups,
             request,
             cancellation
         );
+        string names = GroupPlans.Describe([.. others.Planned.Select(static each => each.Group)]);
         string scope =
-            others.Steps.Count == 0 ? summary
-            : skipsDefault ? $"{summary} in {others.Names}"
-            : $"{summary} in the default group and {others.Names}";
+            others.Planned.Count == 0 ? summary
+            : skipsDefault ? $"{summary} in {names}"
+            : $"{summary} in the default group and {names}";
 
         // Show the plan that most needs the user's attention.
-        GroupChange.Step? step =
-            skipsDefault || !PlanText.NeedsConfirmation(plan)
-                ? others.Steps.FirstOrDefault(each => PlanText.NeedsConfirmation(each.Plan))
-                : null;
-        step ??= skipsDefault && others.Steps.Count > 0 ? others.Steps[0] : null;
-        MembersPlan shown = WithNames(step?.Plan ?? plan);
-        string title = step is null ? scope : $"{scope} (figures for {step.Group.Id})";
+        (GroupId group, MembersPlan shown) = others
+            .Planned.Where(static each => !each.Plan.IsRefused)
+            .Prepend((Group: GraftNode.DefaultGroup, Plan: plan))
+            .OrderBy(each => (each.Plan.IsRefused, !PlanText.NeedsConfirmation(each.Plan)))
+            .First();
+        shown = WithNames(shown);
+        string title = group == GraftNode.DefaultGroup ? scope : $"{scope} (figures for {group})";
         if (isDryRun)
         {
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, title, shown))
                     : PlanText.ForPeople(title, shown)
-                        + (shown.IsRefused ? $"the change would be rejected: {shown.Why}\n" : "nothing was changed\n")
+                        + (isRefused ? $"the change would be rejected: {shown.Why}\n" : "nothing was changed\n")
             );
             if (others.Unplanned.Count > 0)
             {
@@ -146,42 +152,141 @@ internal static class MemberChange
 
         await ConfirmAsync(run, title, shown, isYes, cancellation);
 
-        // The default group goes first, because a new group starts with the default group's members.
-        LogIndex index = plan.Now.Index;
-        if (!skipsDefault)
-        {
-            MembersChanged changed = await connection.CallAsync(
-                CallKind.Members,
-                (client, cancel) => client.Roster.ChangeAsync(others.ForDefaultGroup(plan.Request), default, cancel),
-                cancellation
-            );
-            index = changed.Index;
-        }
-
-        await others.ApplyAsync(run, summary, cancellation);
-        await others.CheckNewGroupsAsync(run, plan.Now, request, summary, cancellation);
+        LogIndex index = (
+            await ApplyAsync(run, connection, plan.Now, groups, summary, plan.Request, cancellation)
+        ).Index;
         if (run.IsJson)
         {
             await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
                 {
                     json.WriteString("change", summary);
                     json.WriteNumber("index", index.Value);
-                    if (others.Steps.Count > 0)
+                    if (others.Planned.Count > 0)
                     {
-                        json.WriteNumber("otherGroups", others.Steps.Count);
+                        json.WriteNumber("otherGroups", others.Planned.Count);
                     }
                 }));
         }
         else
         {
             await run.Terminal.Out.WriteAsync(
-                others.Steps.Count > 0
+                others.Planned.Count > 0
                     ? $"done: {scope}\n"
                     : $"done: {summary}; configuration committed at index {Words.Number(index.Value)}\n"
             );
         }
 
         return 0;
+    }
+
+    /// <summary>Applies a change to all groups.</summary>
+    /// <exception cref="FailureException">The change was rejected, or some groups don't have it yet.</exception>
+    internal static async Task<MembersChanged> ApplyAsync(
+        Invocation run,
+        Connection connection,
+        MembersView view,
+        OtherGroups groups,
+        string summary,
+        MembersRequest request,
+        CancellationToken cancellation
+    )
+    {
+        // Once the only reachable node has been removed, nothing can confirm the state of other groups.
+        bool losesContact =
+            groups is { IsListed: true, Led: [], Leaderless: [] }
+            && request.Change.Edits is [{ Verb: MembershipVerb.Remove } edit]
+            && OtherGroups.FindConnections(run, view).TrueForAll(node => node.Server.Node == edit.Node);
+        if (losesContact)
+        {
+            run.Inform("no remaining member is reachable, so any groups created during this command are not changed");
+        }
+
+        // A server's other groups follow its default group.
+        if (!groups.IsListed || losesContact)
+        {
+            return await connection.CallAsync(
+                CallKind.Members,
+                (client, cancel) => client.Roster.ChangeAsync(request, default, cancel),
+                cancellation
+            );
+        }
+
+        var routes = new CommandRoutes(run, view, groups);
+        ChangeOutcome outcome = await connection.CallAsync(
+            CallKind.Members,
+            (_, cancel) => new ClusterChange(routes, request, TimeoutOf(run, groups), cancel).RequestAsync(),
+            cancellation
+        );
+        return outcome.Pending.Length == 0
+            ? outcome.Changed
+            : throw new FailureException(
+                new Failure(FailureCode.Incomplete, $"the change is not complete: {summary}")
+                {
+                    Facts =
+                    [
+                        $"in {outcome.Pending}",
+                        "keep the nodes running. To wait for the change, repeat the graft member command",
+                    ],
+                    IsRetryable = true,
+                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+                }
+            );
+    }
+
+    // The timeout applies to the default group, and again to each batch of other groups.
+    private static TimeSpan TimeoutOf(Invocation run, OtherGroups groups) =>
+        WaitTime.Clamp(run.Timeout) * (1 + Math.Ceiling((double)groups.Led.Count / ClusterRoutes.ConcurrentGroupsMax));
+
+    private static async Task<GroupPlans> PlanOthersAsync(
+        Invocation run,
+        Connection connection,
+        MembersView view,
+        OtherGroups groups,
+        MembersRequest request,
+        CancellationToken cancellation
+    )
+    {
+        var routes = new CommandRoutes(run, view, groups);
+        GroupPlans plans = await connection.CallAsync(
+            CallKind.Read,
+            (_, cancel) =>
+                GroupPlans.QueryAsync(
+                    routes,
+                    groups.Led.Select(static row => row.Id),
+                    request,
+                    routes.Clock.Now + TimeoutOf(run, groups),
+                    cancel
+                ),
+            cancellation
+        );
+        string refusing = GroupPlans.Describe([.. plans.Refused.Select(static each => each.Group)]);
+        return plans.Refused is [var first, ..]
+            ? throw new FailureException(
+                new Failure(FailureCode.Refused, $"the membership change was rejected by {refusing}")
+                {
+                    Facts = [$"{first.Group}: {first.Plan.Why.TrimEnd('.')}"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"graft status{run.Seeds.CommandSuffix}"],
+                }
+            )
+            : plans with
+            {
+                Unplanned = [.. groups.Leaderless, .. plans.Unplanned],
+            };
+    }
+
+    // Finds a member of any group by ID, name or address.
+    private static MemberView FindMember(MembersView view, OtherGroups groups, string name)
+    {
+        try
+        {
+            return NodeNames.FindMember(groups.WithAllMembers(view), name);
+        }
+        catch (FailureException failed) when (groups.Leaderless.Count > 0)
+        {
+            string fact = $"the members of {GroupPlans.Describe(groups.Leaderless)} are unknown: no leader responded";
+            throw new FailureException(failed.Failure with { Facts = failed.Failure.Facts.Add(fact) });
+        }
     }
 
     private static MembersPlan WithNames(MembersPlan plan) =>

@@ -69,17 +69,16 @@ internal static class StopVerb
                 );
             }
 
-            GroupChange others = await GroupChange.PlanAsync(run, groups, request, cancellation);
-            MembersChanged changed = await connection.CallAsync(
-                CallKind.Members,
-                (client, cancel) => client.Roster.ChangeAsync(others.ForDefaultGroup(request), default, cancel),
+            MembersChanged changed = await MemberChange.ApplyAsync(
+                run,
+                connection,
+                view,
+                groups,
+                $"remove {member.Node}",
+                request,
                 cancellation
             );
-            bool isNotifiedByOthers = await others.ApplyAsync(run, $"remove {member.Node}", cancellation);
-            await others.CheckNewGroupsAsync(run, view, request, $"remove {member.Node}", cancellation);
-
-            // The node stops only once it knows that it has left every group.
-            bool isNotified = isNotifiedByOthers && changed.Told.Contains(member.Node);
+            bool isNotified = changed.Told.Contains(member.Node);
             if (run.IsJson)
             {
                 await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>

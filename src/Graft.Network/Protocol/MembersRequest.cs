@@ -10,7 +10,7 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <code>
-/// flags u8 (1 compare, 2 stop the removed, 4 force) · [expected index varint]
+/// flags u8 (1 compare, 2 stop the removed, 4 force, 8 all groups) · [expected index varint]
 /// · count u16 · per edit: verb u8, node u64
 /// · count u16 · per address: node u64, length u8, UTF-8
 /// </code>
@@ -28,7 +28,8 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
     private const byte HasExpected = 1;
     private const byte StopsRemoved = 2;
     private const byte IsForced = 4;
-    private const byte AllFlags = HasExpected | StopsRemoved | IsForced;
+    private const byte CoversAllGroups = 8;
+    private const byte AllFlags = HasExpected | StopsRemoved | IsForced | CoversAllGroups;
 
     private static readonly MembershipVerb[] Verbs =
     [
@@ -56,6 +57,12 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
     /// </summary>
     public bool Force { get; init; }
 
+    /// <summary>
+    /// Whether the default group's leader applies the change to all groups. The response is then a
+    /// <c>ChangeOutcome</c>. Releases up to 0.3.0 reject such a request as malformed.
+    /// </summary>
+    internal bool AllGroups { get; init; }
+
     /// <summary>Serializes the request to its wire format.</summary>
     /// <exception cref="OverflowException">
     /// An address exceeds <see cref="NodeAddress.BytesMax"/> bytes. Addresses accepted by
@@ -68,7 +75,12 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
         ];
         var writer = new WireWriter(body);
         writer.Write(
-            (byte)((Expected is null ? 0 : HasExpected) | (StopRemoved ? StopsRemoved : 0) | (Force ? IsForced : 0))
+            (byte)(
+                (Expected is null ? 0 : HasExpected)
+                | (StopRemoved ? StopsRemoved : 0)
+                | (Force ? IsForced : 0)
+                | (AllGroups ? CoversAllGroups : 0)
+            )
         );
         if (Expected is { } expected)
         {
@@ -150,10 +162,11 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
                 Addresses = addresses.ToImmutable(),
                 StopRemoved = (flags & StopsRemoved) != 0,
                 Force = (flags & IsForced) != 0,
+                AllGroups = (flags & CoversAllGroups) != 0,
             };
     }
 
-    private static MembershipChange With(MembershipChange change, MembershipVerb verb, NodeId node) =>
+    internal static MembershipChange With(MembershipChange change, MembershipVerb verb, NodeId node) =>
         verb switch
         {
             MembershipVerb.Add => change.Add(node),

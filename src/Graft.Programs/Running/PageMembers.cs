@@ -1,17 +1,11 @@
 using Graft.Consensus;
-using Graft.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
 
-/// <summary>Keeps the page group's membership in sync with the cluster's.</summary>
-/// <remarks>
-/// A node that joins the cluster joins all groups automatically. But removing, demoting or promoting a node affects
-/// only the default group, so without this class the two groups would have different quorums.
-/// </remarks>
+/// <summary>Observes whether the page group has caught up with the cluster's membership.</summary>
 internal static class PageMembers
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan NoticeDelay = 20 * PollInterval;
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(30);
@@ -69,35 +63,6 @@ internal static class PageMembers
                 + "database. Wait for replication to finish before you stop or replace another machine.";
     }
 
-    /// <summary>Returns the changes that would give the page group the cluster's membership.</summary>
-    /// <remarks>
-    /// Promotions come first, because a removal may need the new votes. They are separate changes, so that a learner
-    /// that is behind doesn't delay the others.
-    /// </remarks>
-    internal static List<MembershipChange> ListChanges(Membership main, Membership pages, NodeId? leader)
-    {
-        List<MembershipChange> promotions = [];
-        MembershipChange leaving = MembershipChange.None;
-        foreach (Member member in pages.Members)
-        {
-            // A leader first hands over the application, and its successor then removes or demotes it.
-            switch (main.Find(member.Id)?.Role, member.Role)
-            {
-                case (null, _) when member.Id != leader:
-                    leaving = leaving.Remove(member.Id);
-                    break;
-                case (MemberRole.Learner, MemberRole.Voter) when member.Id != leader:
-                    leaving = leaving.Demote(member.Id);
-                    break;
-                case (MemberRole.Voter, MemberRole.Learner):
-                    promotions.Add(MembershipChange.None.Promote(member.Id));
-                    break;
-            }
-        }
-
-        return leaving.Edits.IsEmpty ? promotions : [.. promotions, leaving];
-    }
-
     /// <summary>Waits until a node that has left the cluster no longer votes in the page group.</summary>
     /// <remarks>The page group may need the node's vote to commit that change.</remarks>
     /// <returns>False if the node was added back to the cluster first.</returns>
@@ -133,57 +98,5 @@ internal static class PageMembers
         }
 
         return true;
-    }
-
-    /// <summary>
-    /// Applies the cluster's membership changes to the page group, for as long as this node leads the page group.
-    /// </summary>
-    /// <param name="main">The cluster's default group.</param>
-    /// <param name="pages">The page group.</param>
-    /// <param name="ended">Canceled when this node loses leadership.</param>
-    internal static async Task FollowAsync(GraftGroup main, GraftGroup pages, CancellationToken ended)
-    {
-        while (!ended.IsCancellationRequested)
-        {
-            bool isInSync =
-                ListChanges(main.Members, pages.Members, pages.Leader).Count == 0
-                || await TryApplyAsync(main, pages, ended);
-            await Task.Delay(isInSync ? PollInterval : RetryDelay, ended)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private static async Task<bool> TryApplyAsync(GraftGroup main, GraftGroup pages, CancellationToken ended)
-    {
-        // A node joins the cluster before the page group, so the cluster's membership must be the newer of the two.
-        Membership replicas = pages.Members;
-        if (!await TryAsync(async () => await main.WaitAsync(ReadConsistency.Linearizable, cancellation: ended)))
-        {
-            return false;
-        }
-
-        bool isApplied = true;
-        foreach (MembershipChange change in ListChanges(main.Members, replicas, pages.Leader))
-        {
-            isApplied &= await TryAsync(() =>
-                pages.Roster.ChangeAsync(new MembersRequest(change), cancellation: ended)
-            );
-        }
-
-        return isApplied;
-    }
-
-    private static async Task<bool> TryAsync(Func<Task> step)
-    {
-        try
-        {
-            await step();
-            return true;
-        }
-        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
-        {
-            // Too few members are reachable, a learner is behind, or another change is in progress.
-            return false;
-        }
     }
 }

@@ -120,7 +120,7 @@ internal sealed class ProgramHost(
             CancellationToken leading = await pages.LeadAsync(stop);
             health.SetLeader(true);
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
-            Task members = PageMembers.FollowAsync(_main, pages, ended.Token);
+            Task members = node.Members.FollowAsync(pages.Id, ended.Token);
             try
             {
                 await (Preparing?.Invoke(ended.Token) ?? Task.CompletedTask);

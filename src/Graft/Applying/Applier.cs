@@ -436,7 +436,17 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             }
 
             await _effects.Parts.DiscardAsync();
+            NodeId[] pending =
+            [
+                .. State
+                    .Addresses.Addresses.Where(static row => PendingEdit.TryParse(row.Value) is not null)
+                    .Select(static row => row.Key),
+            ];
             State.Restore(restore.Content);
+            foreach (NodeId erased in pending.Except(State.Addresses.Addresses.Keys))
+            {
+                ReportAddress(restore.Last.Index, erased, "");
+            }
 
             // A witness runs no state machine, so it needs no particular version.
             State.MachineVersion = restore.IsWithoutMachine ? 0 : State.MachineVersion;

@@ -274,6 +274,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupMembers.ChangeAsync"/>
     internal Task<LogIndex> ChangeMembersAsync(MembersRequest request) => _members.ChangeAsync(request);
 
+    /// <inheritdoc cref="GroupMembers.PendingEdits"/>
+    internal PendingEdit[] PendingEdits => _members.PendingEdits;
+
     /// <inheritdoc cref="GroupMembers.DescribeAsync"/>
     internal Task<GroupInfo> DescribeAsync() => _members.DescribeAsync();
 

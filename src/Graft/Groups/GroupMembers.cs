@@ -22,6 +22,7 @@ internal sealed class GroupMembers(
     // Member addresses, as recorded in the log.
     private readonly SortedDictionary<NodeId, string> _addresses = [];
     private string _ownAddress = "";
+    private PendingEdit[] _pendingEdits = [];
 
     // Addresses of the remaining members, received with this node's removal. A node that was offline meanwhile may know
     // no other members.
@@ -41,6 +42,9 @@ internal sealed class GroupMembers(
 
     /// <summary>This node's address according to the locally applied log, or empty if the log has none.</summary>
     internal string OwnAddress => Volatile.Read(ref _ownAddress);
+
+    /// <summary>The edits that the locally applied log records as pending. Thread-safe.</summary>
+    internal PendingEdit[] PendingEdits => Volatile.Read(ref _pendingEdits);
 
     /// <summary>
     /// The error for callers if this node was removed, so that they don't wait for a leader; otherwise null.
@@ -173,6 +177,14 @@ internal sealed class GroupMembers(
     /// <summary>Records a node's address from the log. An empty string removes the address.</summary>
     internal void OnAddress(NodeId node, string address)
     {
+        PendingEdit[] others = Array.FindAll(_pendingEdits, edit => edit.Key != node);
+        PendingEdit[] recorded = PendingEdit.TryParse(address) is { } pending && pending.Key == node ? [pending] : [];
+        if (recorded.Length > 0 || others.Length < _pendingEdits.Length)
+        {
+            Volatile.Write(ref _pendingEdits, [.. others, .. recorded]);
+            return;
+        }
+
         if (address.Length == 0)
         {
             _addresses.Remove(node);

@@ -63,12 +63,10 @@ internal sealed class CallService(
             return Done(GroupList.Encode([GroupRegistry.First])) with { ChangedNothing = true };
         }
 
-        if (runtime.Find(request.Group) is not { } group)
+        bool isPeerQuery = request is { Method: CallMethod.Describe, Caller.Node: not null };
+        if ((isPeerQuery ? runtime.FindHosted(request.Group) : runtime.Find(request.Group)) is not { } group)
         {
-            return
-                request.Method == CallMethod.Describe
-                && request.Caller.Node is not null
-                && runtime.IsDeleted(request.Group)
+            return isPeerQuery && runtime.IsDeleted(request.Group)
                 ? Done(
                     new GroupInfo(default, null, default, default, Membership.Empty, []) { IsDeleted = true }.Encode()
                 )

@@ -23,14 +23,17 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
     private readonly List<NodeId> _leaving = [];
 
     /// <summary>The timeout for calls that don't specify one.</summary>
-    internal required TimeSpan DefaultTimeout { private get; init; }
+    internal required TimeSpan DefaultTimeout { get; init; }
 
     /// <summary>Schedules commands for the log.</summary>
     internal required WriteScheduler Writes { get; init; }
 
     internal required LeadershipTransfers Transfers { get; init; }
 
-    internal required DependentMembers Dependent { private get; init; }
+    internal required DependentGroupGuard Dependent { private get; init; }
+
+    /// <summary>Serves a request with <see cref="MembersRequest.AllGroups"/> on the default group's leader.</summary>
+    internal Func<GroupActor, MembersRequest, TimeSpan, Task<WriteResult>>? ChangeAllGroups { private get; set; }
 
     /// <summary>
     /// Whether a local group is removing a node and has not sent the removal notification yet. Until then, another
@@ -82,7 +85,13 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
                 {
                     CallMethod.ListMembers => ListAsync(group),
                     CallMethod.PlanMembers => PlanAsync(group, request!, left),
-                    _ => ChangeAsync(group, request!, left),
+                    _ when request!.AllGroups => group.Id == GroupRegistry.First && ChangeAllGroups is { } changeAll
+                        ? changeAll(group, request, left * WaitShare)
+                        : throw new RejectedException(
+                            RejectReason.Malformed,
+                            "A change of all groups must be sent to the default group."
+                        ),
+                    _ => ChangeAsync(group, request, left),
                 },
             timeout > TimeSpan.Zero ? timeout : DefaultTimeout,
             hops,
@@ -136,7 +145,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         return new WriteResult(plan.Now.Index, plan.Encode());
     }
 
-    private async Task<WriteResult> ChangeAsync(GroupActor group, MembersRequest request, TimeSpan left)
+    /// <summary>Changes the members of one group, which this node must lead.</summary>
+    internal async Task<WriteResult> ChangeAsync(GroupActor group, MembersRequest request, TimeSpan left)
     {
         Instant deadline = clock.Now + left;
         MembersPlan plan = await Dependent.PlanAsync(group, request, left);
@@ -340,7 +350,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
     // A deposed leader may not learn the outcome for a long time. Announcing is idempotent, so cancel and let the next
     // leader start over.
-    private static async Task AnnounceAsync(GroupActor group, NodeId node, string address, TimeSpan left)
+    internal static async Task AnnounceAsync(GroupActor group, NodeId node, string address, TimeSpan left)
     {
         // Use Reign, which is canceled on a leader change, rather than LeadershipToken, which a newly elected leader
         // doesn't have yet.

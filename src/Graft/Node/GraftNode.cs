@@ -69,10 +69,12 @@ public sealed partial class GraftNode : IAsyncDisposable
             DefaultTimeout = options.DefaultTimeout,
             Writes = new WriteScheduler(seams.Turns),
             Transfers = new LeadershipTransfers(runtime, options.DependentGroup),
-            Dependent = new DependentMembers(runtime, options.DependentGroup),
+            Dependent = new DependentGroupGuard(runtime, options.DependentGroup),
         };
         CancellationToken stopping = _stopping.Token;
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
+        Members = new ClusterMembership(runtime, network.Endpoint, _leaderRequests, options.DependentGroup, stopping);
+        _leaderRequests.ChangeAllGroups = Members.ServeAsync;
         _priorities = new LeaderPriorities(runtime, network.Endpoint, options);
         _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {
@@ -100,6 +102,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             joins,
             _groupRequests,
             _priorities,
+            Members,
             options,
             stopping
         )
@@ -109,7 +112,7 @@ public sealed partial class GraftNode : IAsyncDisposable
                 Listed = new ListedNodes(seams.Disk, options),
             },
         };
-        _leaving = new Leaving(runtime, _leaderRequests);
+        _leaving = new Leaving(runtime, _leaderRequests, Members, options.DependentGroup);
         var members = new MemberWatch(
             timeout => AskMembersAsync(DefaultGroup, timeout, CancellationToken.None),
             AskPeersAsync,
@@ -130,6 +133,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     internal NodeRuntime Runtime => _runtime;
 
     internal HealthMonitor Health { get; }
+
+    internal ClusterMembership Members { get; }
 
     /// <summary>Returns <see cref="NodeOptions.DependentGroup"/>, if that group exists on this node.</summary>
     internal GraftGroup? FindDependentGroup() =>
@@ -254,6 +259,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             Failure = Failed.IsCompleted ? await Failed : null,
             Groups = groups.ToImmutable(),
             StartupPending = StartupPending,
+            PendingMembershipChange = Members.Pending,
         };
     }
 
@@ -323,6 +329,21 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public Task DeleteGroupAsync(GroupId id, TimeSpan timeout = default, CancellationToken cancellation = default) =>
         _groupRequests.DeleteAsync(id, timeout, cancellation);
+
+    /// <summary>Changes the members of all groups. Repeating a request is safe, and waits for the change.</summary>
+    /// <remarks>
+    /// Once the default group has the change, the cluster finishes it even if this node or any leader fails.
+    /// </remarks>
+    /// <param name="request">The change. Its expected index, if any, is that of the default group.</param>
+    /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
+    /// <param name="cancellation">Cancels the wait, but not the change.</param>
+    /// <exception cref="RejectedException">No group was changed, for example because one refused.</exception>
+    /// <exception cref="UnknownOutcomeException">The change isn't complete. Keep removed nodes running.</exception>
+    public Task<MembersChanged> ChangeMembersAsync(
+        MembersRequest request,
+        TimeSpan timeout = default,
+        CancellationToken cancellation = default
+    ) => Members.ChangeAsync(request, timeout, cancellation);
 
     /// <summary>
     /// Removes this node from all of its groups. The node keeps running, but is idle. A leader transfers leadership

@@ -105,12 +105,6 @@ internal sealed class GroupJoins
             return;
         }
 
-        if (_options.DependentGroup is { } id && _runtime.Find(id) is { View.Removed: not null })
-        {
-            _arriving = _runtime.RunUntilStopAsync(() => TryRejoinAsync(id));
-            return;
-        }
-
         GroupActor[] next =
         [
             .. _runtime.FindUnjoined().OrderBy(group => _tried.GetValueOrDefault(group.Id)).Take(ConcurrentJoinsMax),
@@ -195,44 +189,6 @@ internal sealed class GroupJoins
         catch (IOException failure)
         {
             _runtime.Events?.NotJoined(group.Id, failure.Message);
-        }
-    }
-
-    // Adding a removed node back affects only the default group. The local replica of the dependent group is idle, so
-    // another member has to forward the request. That group's leader then promotes this node if it is a voter.
-    private async Task TryRejoinAsync(GroupId dependent)
-    {
-        byte[] request = new MembersRequest(MembershipChange.None.AddLearner(Self))
-        {
-            Addresses = [(Self, _addresses.Own)],
-        }.Encode();
-        try
-        {
-            // This node may simply not have learned of its removal from the default group yet.
-            MembersView view = await _handle(_runtime.Find(GraftNode.DefaultGroup)!)
-                .Roster.ListAsync(AddTimeout, _stopping);
-            MemberView[] others = [.. view.Members.Where(member => member.Node != Self && view.IsUp(member))];
-            if (view.Membership.Contains(Self) && others.Length > 0)
-            {
-                int attempt = _tried[dependent] = _tried.GetValueOrDefault(dependent) + 1;
-                CallReply reply = await _network.Endpoint.CallAsync(
-                    others[attempt % others.Length].Node,
-                    CallMethod.ChangeMembers,
-                    dependent,
-                    request,
-                    AddTimeout,
-                    hops: 0,
-                    _stopping
-                );
-                if (reply.Status != ReplyStatus.Done && FailureReply.TryRead(reply.Body.Span, out FailureReply refusal))
-                {
-                    _runtime.Events?.NotJoined(dependent, refusal.Text);
-                }
-            }
-        }
-        catch (Exception failure) when (failure is GraftException or CallException)
-        {
-            _runtime.Events?.NotJoined(dependent, failure.Message);
         }
     }
 

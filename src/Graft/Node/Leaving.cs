@@ -6,7 +6,12 @@ namespace Graft;
 /// <summary>
 /// Ends a node's participation in groups, by leaving them or by transferring leadership to other nodes.
 /// </summary>
-internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
+internal sealed class Leaving(
+    NodeRuntime runtime,
+    LeaderRequests requests,
+    ClusterMembership membership,
+    GroupId? dependent
+)
 {
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
@@ -16,15 +21,34 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
     /// <summary>A message that describes the outcome of leaving at shutdown. Null until then.</summary>
     internal string? Outcome { get; private set; }
 
-    /// <summary>Leaves all groups concurrently, so that a leaderless group cannot use up the others' time.</summary>
+    /// <summary>Leaves the cluster, or else as many groups as possible.</summary>
     /// <returns>Each group with the reason that the node is still a member, or null if the node has left.</returns>
-    internal Task<(GroupId Group, GraftException? Failure)[]> LeaveAllAsync(TimeSpan timeout) =>
-        ContextTasks.WhenAllAsync(
-            runtime
-                .AllGroups()
-                .Where(group => group.View.Membership.Contains(Self) && group.View.Removed is null)
-                .Select(group => LeaveAsync(group, timeout))
+    internal async Task<(GroupId Group, GraftException? Failure)[]> LeaveAllAsync(TimeSpan timeout)
+    {
+        GroupActor[] groups = Array.FindAll(runtime.AllGroups(), group =>
+            group.View.Membership.Contains(Self) && group.View.Removed is null
         );
+        if (groups.Length > 1 && dependent is null)
+        {
+            Instant deadline = runtime.Clock.Now + timeout;
+            try
+            {
+                await membership.ChangeAsync(
+                    new MembersRequest(MembershipChange.None.Remove(Self)),
+                    timeout / 2,
+                    CancellationToken.None
+                );
+                return [.. groups.Select(static group => (group.Id, (GraftException?)null))];
+            }
+            catch (GraftException)
+            {
+                // One refusal prevents the whole change, but the node must leave the groups that let it.
+                timeout = timeout > TimeSpan.Zero ? WaitTime.Clamp(deadline - runtime.Clock.Now) : timeout;
+            }
+        }
+
+        return await ContextTasks.WhenAllAsync(groups.Select(group => LeaveAsync(group, timeout)));
+    }
 
     /// <summary>Leaves all groups at shutdown, and records the outcome.</summary>
     internal async Task TryLeaveAsync(TimeSpan timeout)
@@ -90,7 +114,11 @@ internal sealed class Leaving(NodeRuntime runtime, LeaderRequests requests)
         }
         catch (GraftException failure)
         {
-            return (group.Id, failure);
+            bool hasLeft =
+                failure
+                is RejectedException { Reason: RejectReason.Removed }
+                    or MembershipRefusedException { Refusal: MembershipRefusal.NotMember };
+            return (group.Id, hasLeft ? null : failure);
         }
     }
 

@@ -13,6 +13,7 @@ internal sealed class NodeMaintenance(
     GroupJoins joins,
     GroupRequests requests,
     LeaderPriorities priorities,
+    ClusterMembership membership,
     NodeOptions options,
     CancellationToken stopping
 )
@@ -77,6 +78,7 @@ internal sealed class NodeMaintenance(
         await runtime.RunUntilStopAsync(MaintainAsync);
         await claiming;
         await _versions.Round;
+        await membership.Round;
         await joining;
         await joins.Arrived;
     }
@@ -100,6 +102,7 @@ internal sealed class NodeMaintenance(
             network.LinkVoters();
             removals.ForgetOutdated();
             joins.JoinCreated();
+            membership.Poll();
             await search.PollAsync();
         }
     }

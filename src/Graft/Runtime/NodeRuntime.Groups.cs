@@ -65,6 +65,9 @@ internal sealed partial class NodeRuntime
         }
     }
 
+    /// <summary>Finds a group, including one that this node is about to start in order to join it.</summary>
+    internal GroupActor? FindHosted(GroupId id) => _catalog.IsOlder(id) ? FindOrCreate(id) : Find(id);
+
     /// <summary>Returns the group that a peer's message is addressed to.</summary>
     /// <returns>
     /// Null if this application has no such group, or the group was deleted. Also null for an unknown group while the

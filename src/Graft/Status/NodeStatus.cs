@@ -41,6 +41,12 @@ public sealed record NodeStatus
         Failure is null && StartupPending is null && !Groups.IsEmpty && Groups.All(static group => group.IsReady);
 
     /// <summary>
+    /// Gets a message about the membership changes that have not reached all groups yet, or an empty string. On the
+    /// default group's leader, the message names those groups and the reason.
+    /// </summary>
+    public string PendingMembershipChange { get; init; } = "";
+
+    /// <summary>
     /// Returns a human-readable description with one line per group: any problems and their remedies, most urgent
     /// first, and the current leader. The wording may change.
     /// </summary>
@@ -48,6 +54,7 @@ public sealed record NodeStatus
     {
         IEnumerable<string> groups = Groups.Select(static group => $"{group.Group}: {group.Explain()}");
         groups = StartupPending is { } pending ? groups.Append(pending) : groups;
+        groups = PendingMembershipChange.Length > 0 ? groups.Append(PendingMembershipChange) : groups;
         return string.Join(
             Environment.NewLine,
             Failure is { } failure ? groups.Prepend(StatusExplanation.Of(Node, failure)) : groups

@@ -4,14 +4,14 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Coordinates the default group's membership changes with <see cref="NodeOptions.DependentGroup"/>, whose leader
-/// repeats each change after it has committed.
+/// Refuses changes of the default group that would endanger <see cref="NodeOptions.DependentGroup"/>, and delays their
+/// confirmation until that group can do without the dropped voters. Changes no group itself.
 /// </summary>
 /// <remarks>
 /// A new node becomes a voter in the small default group long before it has the dependent group's data. If it replaced
 /// a voter at that time, that data would have fewer copies than the plan promises.
 /// </remarks>
-internal sealed class DependentMembers(NodeRuntime runtime, GroupId? dependentId)
+internal sealed class DependentGroupGuard(NodeRuntime runtime, GroupId? dependentId)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 

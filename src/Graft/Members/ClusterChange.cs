@@ -1,0 +1,172 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>One request to change the members of all groups (docs/internals/membership.md).</summary>
+internal sealed class ClusterChange(
+    ClusterRoutes routes,
+    MembersRequest request,
+    TimeSpan timeout,
+    CancellationToken cancellation
+)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Instant _deadline = routes.Clock.Now + timeout;
+    private bool _isStopDeferred;
+
+    internal PendingEdit[] Edits { get; } = PendingEdit.ListOf(request);
+
+    private TimeSpan Left => WaitTime.Clamp(_deadline - routes.Clock.Now);
+
+    /// <summary>Sends the request to the default group's leader, and again to its successor if it is lost.</summary>
+    /// <exception cref="RejectedException">No group was changed.</exception>
+    /// <exception cref="UnknownOutcomeException">The change may have started.</exception>
+    internal async Task<ChangeOutcome> RequestAsync()
+    {
+        UnknownOutcomeException? unknown = null;
+        while (true)
+        {
+            try
+            {
+                return await RequestOnceAsync();
+            }
+            catch (UnknownOutcomeException failure) when (Left > Pause)
+            {
+                unknown = failure;
+            }
+            catch (RejectedException failure) when (unknown is not null)
+            {
+                if (Left <= Pause || !WriteAttempt.IsPassing(failure.Reason))
+                {
+                    throw new UnknownOutcomeException($"{unknown.Message} A retry failed: {failure.Message}", default);
+                }
+            }
+
+            await PauseAsync();
+        }
+    }
+
+    /// <summary>Has every group check the change.</summary>
+    /// <returns>The default group's index, and its request unless an earlier attempt has made the change.</returns>
+    /// <exception cref="RejectedException">A group refuses, or the groups are unknown.</exception>
+    internal async Task<(LogIndex Index, MembersRequest? Request)> PlanAsync()
+    {
+        Roster roster = routes.RosterOf(GroupRegistry.First);
+        MembersPlan plan;
+        while (
+            (plan = await roster.PlanAsync(request with { AllGroups = false }, Left, cancellation)).Now.IsChanging
+            && Left > timeout / 2
+        )
+        {
+            await PauseAsync();
+        }
+
+        bool isRepeated =
+            plan is { IsRefused: true, Now.IsChanging: false }
+            && Edits.Length > 0
+            && Edits.All(edit => IsMade(edit, plan.Now));
+        if (plan.IsRefused && !isRepeated)
+        {
+            throw plan.ToException();
+        }
+
+        // Leave time for the change, even if a group has no leader.
+        IReadOnlyList<GroupId> groups = await routes.ListGroupsAsync(plan.Now, _deadline, cancellation);
+        GroupPlans plans = await GroupPlans.QueryAsync(
+            routes,
+            groups,
+            request,
+            routes.Clock.Now + (Left / 3),
+            cancellation
+        );
+        if (!isRepeated && plans.Refused is [var (group, refused), ..])
+        {
+            throw new MembershipRefusedException(
+                refused.Refusal,
+                $"{group}: {refused.Why}",
+                plan.Now.Index,
+                plan.Now.Leader
+            );
+        }
+
+        // A hosted node stops as soon as the default group asks it to, but the other groups may still need its vote.
+        _isStopDeferred = request.StopRemoved && !plans.IsEmpty;
+        return (
+            plan.Now.Index,
+            isRepeated
+                ? null
+                : request with
+                {
+                    AllGroups = false,
+                    StopRemoved = request.StopRemoved && !_isStopDeferred,
+                }
+        );
+    }
+
+    /// <summary>Changes the other groups, after the default group has committed the change.</summary>
+    /// <param name="reconciler">Covers at least <see cref="Edits"/>.</param>
+    /// <param name="changed">The result of the default group's change.</param>
+    /// <param name="afterRound">Called after each round.</param>
+    internal async Task<ChangeOutcome> FinishAsync(
+        MembershipReconciler reconciler,
+        MembersChanged changed,
+        Func<Task>? afterRound = null
+    )
+    {
+        while (true)
+        {
+            await reconciler.RunRoundAsync(_deadline, cancellation);
+            await (afterRound?.Invoke() ?? Task.CompletedTask);
+            if (Edits.All(reconciler.IsFinished) || Left <= Pause)
+            {
+                break;
+            }
+
+            await PauseAsync();
+        }
+
+        string pending =
+            reconciler.Target is { } target && !Edits.All(edit => edit.HoldsIn(target.Membership))
+                ? "the default group: a later request has reversed the change"
+                : reconciler.DescribePending(Edits);
+        return new ChangeOutcome(
+            changed with
+            {
+                Told = [.. changed.Told.Where(node => reconciler.WasNotified(node) ?? !_isStopDeferred)],
+            },
+            pending
+        );
+    }
+
+    private async Task<ChangeOutcome> RequestOnceAsync()
+    {
+        try
+        {
+            byte[] body = (request with { AllGroups = true }).Encode();
+            return ChangeOutcome.Read(
+                await routes.CallLeaderAsync(GroupRegistry.First, CallMethod.ChangeMembers, body, Left, cancellation)
+            );
+        }
+        catch (RejectedException rejection) when (rejection.Reason == RejectReason.Malformed)
+        {
+            // Releases up to 0.3.0 don't know the flag. Do the leader's work here, without a record.
+            (LogIndex index, MembersRequest? first) = await PlanAsync();
+            MembersChanged changed = first is null
+                ? new MembersChanged(index, [])
+                : await routes.RosterOf(GroupRegistry.First).ChangeAsync(first, Left, cancellation);
+            return await FinishAsync(new MembershipReconciler(routes, Edits), changed);
+        }
+    }
+
+    private bool IsMade(PendingEdit edit, MembersView view) =>
+        edit.HoldsIn(view.Membership)
+        && (!edit.IsAddition || edit.Verb == MembershipSteps.AdditionOf(view.Find(edit.Node)!.Member))
+        && (
+            edit.Verb is not null
+            || request.Addresses.Any(row => row.Node == edit.Node && $"{row.Address}" == view.Find(edit.Node)!.Address)
+        );
+
+    private Task PauseAsync() => Task.Delay(Pause, routes.Clock.Time, cancellation);
+}
