@@ -56,6 +56,24 @@ public sealed class ForceRemoveTests : IDisposable
         Assert.Single(Inspect("a").Concat(Inspect("b")).Select(static state => state.Epoch).Distinct());
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task The_same_command_finishes_the_recovery_of_an_embedded_cluster_after_any_step(int done)
+    {
+        string[] lost = CreateSurvivors();
+        Directory.Delete(ProgramNode.PagesIn(PathOf("a")));
+        Directory.Delete(ProgramNode.PagesIn(PathOf("b")));
+        RecoveryPlan plan = ClusterRecovery.Plan([new FileDisk(PathOf("a")), new FileDisk(PathOf("b"))]);
+        plan.ListSteps(acceptsLoss: false)[..done].ForEach(static step => step.Write());
+
+        TestTerminal graft = await new TestTerminal().ExpectAsync(0, Command(lost));
+
+        Assert.Contains($"group g2: recovered from {plan.Sources[1].Node}", graft.Out, StringComparison.Ordinal);
+        Assert.Single(Inspect("a").Concat(Inspect("b")).Select(static state => state.Epoch).Distinct());
+    }
+
     private string PathOf(string name) => Path.Join(_directory, name);
 
     private string[] Command(string[] lost) =>

@@ -64,116 +64,53 @@ internal static class ForceRemove
                 );
             }
 
-            Survivor[] copies = [.. directories.SelectMany(Inspect)];
-            Survivor[][] groups =
-            [
-                .. copies.GroupBy(static each => each.State.Group).Select(static group => Rank([.. group])),
-            ];
-            Survivor[] survivors = groups[0];
-            ThrowIfMajority(groups);
-            ImmutableArray<NodeId> lostIds =
-            [
-                .. groups
-                    .SelectMany(static group => group[0].State.Membership.Members.ToArray())
-                    .Select(static member => member.Id)
-                    .Distinct()
-                    .Where(id => !Array.Exists(survivors, each => each.State.Node == id)),
-            ];
-            string plan = Describe(groups, lostIds);
+            RecoveryPlan recovery = CatchRefusal(() => ClusterRecovery.Plan(directories.Select(Open)));
+            ThrowIfMajority(recovery);
+            string plan = Describe(recovery, directories);
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson
-                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, survivors, lostIds))
+                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, recovery, directories))
                         : $"{plan}nothing was changed; to apply this plan, run:\n  "
-                            + $"{Command(run.Terminal.Name, lostIds, directories)}\n"
+                            + $"{Command(run.Terminal.Name, recovery.LostMembers, directories)}\n"
                 );
                 return 0;
             }
 
-            ThrowIfMismatch(run.Typed.GetValue(lost) ?? [], lostIds, directories);
-            await ConfirmAsync(run, plan, survivors[0].State.Cluster, run.Typed.GetValue(yes), cancellation);
-            Recover(groups, run.Typed.GetValue(loss));
+            ThrowIfMismatch(run.Typed.GetValue(lost) ?? [], recovery, directories);
+            await ConfirmAsync(run, plan, recovery.Sources[0].Cluster, run.Typed.GetValue(yes), cancellation);
+            List<(int Disk, Action Write)> steps = CatchRefusal(() => recovery.ListSteps(run.Typed.GetValue(loss)));
+            for (int i = 0; i < steps.Count; i++)
+            {
+                Write(directories[steps[i].Disk], hasBegun: i > 0, steps[i].Write);
+            }
+
+            RecoveryPlan.Copy voter = recovery.Groups[0].Source;
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? JsonText.OfKind("Recovered", json => WriteJson(json, survivors, lostIds))
-                    : $"recovered: {survivors[0].State.Node} is the only voter, and will become the leader when "
-                        + $"started\nnext: start the node in {survivors[0].Directory} as "
-                        + $"before{(survivors.Length > 1 ? ", then the other survivors" : "")}\n      a lost node "
+                    ? JsonText.OfKind("Recovered", json => WriteJson(json, recovery, directories))
+                    : $"recovered: {voter.State.Node} is the only voter, and will become the leader when "
+                        + $"started\n{DescribeGroups(recovery, directories)}"
+                        + $"next: start the node in {directories[voter.Disk]} as "
+                        + $"before{(directories.Length > 1 ? ", then the other survivors" : "")}\n      a lost node "
                         + "that comes back will be rejected: delete its data, and start it as a new node\n"
             );
             return 0;
         });
     }
 
-    // Returns the default group first. A graft run node keeps the application's databases in a second group.
-    private static Survivor[] Inspect(string directory)
-    {
-        if (!Directory.Exists(Path.Join(directory, "log")))
-        {
-            throw Failure.Usage($"'{directory}' is not a node's data directory: no log was found");
-        }
-
-        bool hasPages = Directory.Exists(ProgramNode.PagesIn(directory));
-        Survivor[] copies =
-        [
-            .. CatchRefusal(() => ClusterRecovery.Inspect(new FileDisk(directory)))
-                .Where(state => state.Group == GraftNode.DefaultGroup || (hasPages && state.Group == ProgramNode.Pages))
-                .OrderBy(static state => state.Group.Value)
-                .Select(state => new Survivor(directory, state)),
-        ];
-        return copies is [var first, ..] && first.State.Group == GraftNode.DefaultGroup
-            ? copies
-            : throw new FailureException(new Failure(FailureCode.Refused, $"'{directory}' contains no cluster data"));
-    }
-
-    // Recovers each group from its most complete survivor, all in one epoch, and makes the other survivors follow.
-    private static void Recover(Survivor[][] groups, bool acceptsLoss)
-    {
-        Survivor[] copies = [.. groups.SelectMany(static group => group)];
-        var recovered = new List<SurvivorState>();
-        foreach (
-            IGrouping<string, Survivor> source in groups
-                .Select(static group => group[0])
-                .GroupBy(static best => best.Directory, StringComparer.Ordinal)
-        )
-        {
-            var options = new RecoveryOptions
-            {
-                Groups = [.. source.Select(static best => best.State.Group)],
-                AcceptsLoss = acceptsLoss,
-                PartOf = recovered.Count > 0 ? recovered[0].Epoch : null,
-            };
-            SurvivorState[] others = [.. copies.Except(source).Select(static each => each.State)];
-            recovered.AddRange(
-                Write(source.Key, recovered.Count > 0, disk => ClusterRecovery.Recover(disk, others, options))
-            );
-        }
-
-        foreach (
-            IGrouping<string, Survivor> follower in groups
-                .SelectMany(static group => group.Skip(1))
-                .GroupBy(static each => each.Directory, StringComparer.Ordinal)
-        )
-        {
-            SurvivorState[] leaders =
-            [
-                .. recovered.Where(leader => follower.Any(each => each.State.Group == leader.Group)),
-            ];
-            Write(follower.Key, hasBegun: true, disk => ClusterRecovery.Follow(disk, leaders));
-        }
-    }
+    private static FileDisk Open(string directory) =>
+        Directory.Exists(Path.Join(directory, "log"))
+            ? new FileDisk(directory)
+            : throw Failure.Usage($"'{directory}' is not a node's data directory: no log was found");
 
     // Only a refusal before the first write means that nothing was applied.
-    private static ImmutableArray<SurvivorState> Write(
-        string directory,
-        bool hasBegun,
-        Func<IDisk, ImmutableArray<SurvivorState>> step
-    )
+    private static void Write(string directory, bool hasBegun, Action step)
     {
         try
         {
-            return step(new FileDisk(directory));
+            step();
         }
         catch (Exception exception) when (IsExpected(exception))
         {
@@ -188,35 +125,16 @@ internal static class ForceRemove
                             hasBegun
                                 ? "the recovery has already changed another survivor's directory"
                                 : "the recovery may have been written to this directory",
-                            "keep the nodes stopped, fix the cause, and run the recovery again, starting with "
-                                + "--dry-run",
+                            "keep the nodes stopped, fix the cause, and run the same command again",
                         ],
                     }
             );
         }
     }
 
-    // Sorts the most up-to-date node first. Nodes that are unfit for recovery rank last, however much data they have.
-    private static Survivor[] Rank(Survivor[] survivors) =>
-        [
-            .. survivors
-                .OrderBy(static each => each.State.WhyNot is not null)
-                .ThenByDescending(static each => each.State.Last.Term.Value)
-                .ThenByDescending(static each => each.State.Last.Index.Value),
-        ];
-
-    // A survivor in another epoch was left behind by an incomplete recovery, and would be rejected.
-    private static bool HasQuorum(Survivor[] survivors)
+    private static void ThrowIfMajority(RecoveryPlan recovery)
     {
-        SurvivorState best = survivors[0].State;
-        int voters = survivors.Count(each => best.Membership.IsVoter(each.State.Node) && each.State.WhyNot is null);
-        return voters >= best.Membership.Quorum.Incoming.Size
-            && Array.TrueForAll(survivors, each => each.State.Epoch == best.Epoch);
-    }
-
-    private static void ThrowIfMajority(Survivor[][] groups)
-    {
-        if (Array.TrueForAll(groups, HasQuorum))
+        if (!recovery.IsNeeded)
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, "no recovery is needed: the surviving nodes form a quorum")
@@ -225,6 +143,7 @@ internal static class ForceRemove
                     [
                         "start the surviving nodes, and they will elect a leader",
                         "then remove the lost nodes with graft member remove",
+                        .. DescribeLostGroups(recovery),
                     ],
                     Outcome = Outcome.NotApplied,
                 }
@@ -232,10 +151,19 @@ internal static class ForceRemove
         }
     }
 
-    private static void ThrowIfMismatch(string[] named, ImmutableArray<NodeId> lostIds, string[] directories)
+    private static void ThrowIfMismatch(string[] named, RecoveryPlan recovery, string[] directories)
     {
+        ImmutableArray<NodeId> lostIds = recovery.LostMembers;
         string[] missing = [.. lostIds.Select(static id => id.ToString()).Except(named, StringComparer.Ordinal)];
         string[] unknown = [.. named.Except(lostIds.Select(static id => id.ToString()), StringComparer.Ordinal)];
+        if (recovery.IsResumed)
+        {
+            // The interrupted run has already removed some of the lost members.
+            unknown = Array.FindAll(unknown, id =>
+                !id.StartsWith('n') || recovery.Groups[0].Ranked.Any(each => $"{each.State.Node}" == id)
+            );
+        }
+
         if (missing.Length + unknown.Length > 0)
         {
             throw new FailureException(
@@ -293,19 +221,22 @@ internal static class ForceRemove
         $"{name} member force-remove "
         + $"{string.Join(' ', lostIds)}{string.Concat(directories.Select(static each => $" --data {each}"))}";
 
-    private static string Describe(Survivor[][] groups, ImmutableArray<NodeId> lostIds)
+    private static string Describe(RecoveryPlan recovery, string[] directories)
     {
-        Survivor[] survivors = groups[0];
+        (RecoveryPlan.Copy[] survivors, ImmutableArray<NodeId> lostIds) = (
+            recovery.Groups[0].Ranked,
+            recovery.LostMembers
+        );
         SurvivorState best = survivors[0].State;
         var text = new StringBuilder($"plan: make {best.Node} the only voter of cluster {best.Cluster}\n");
         text.Append(
             TextTable.Of(
                 ["  survivor", "directory", ">last entry", ">term", ">known committed"],
-                survivors.Select(static each =>
+                survivors.Select(each =>
                     (IReadOnlyList<string>)
                         [
                             $"  {each.State.Node}",
-                            each.Directory,
+                            directories[each.Disk],
                             Words.Number(each.State.Last.Index.Value),
                             each.State.Last.Term.Value.ToString(CultureInfo.InvariantCulture),
                             Words.Number(each.State.Commit.Value),
@@ -313,34 +244,80 @@ internal static class ForceRemove
                 )
             )
         );
-        foreach (Survivor each in survivors.Where(static each => each.State.WhyNot is not null))
+        foreach (RecoveryPlan.Copy each in survivors.Where(static each => each.State.WhyNot is not null))
         {
             text.Append($"  note: {each.State.Node}: {each.State.WhyNot}\n");
         }
 
-        if (groups is [_, [{ State: var pages }, ..]])
-        {
-            text.Append(
-                $"  the application's databases are recovered from {pages.Node}: last entry "
-                    + $"{Words.Number(pages.Last.Index.Value)}, term {Words.Number(pages.Last.Term.Value)}\n"
-            );
-        }
-
+        text.Append(DescribeGroups(recovery, directories));
         text.Append($"  lost: {(lostIds.IsEmpty ? "none" : string.Join(", ", lostIds))}\n");
         text.Append("  any writes that only the lost members had will be lost\n");
         return text.ToString();
     }
 
-    private static void WriteJson(Utf8JsonWriter json, Survivor[] survivors, ImmutableArray<NodeId> lostIds)
+    private static string DescribeGroups(RecoveryPlan recovery, string[] directories)
     {
+        List<string> lines = [];
+        if (
+            recovery.Sources is [_, var pages]
+            && pages.Group == ProgramNode.Pages
+            && directories.Any(static each => Directory.Exists(ProgramNode.PagesIn(each)))
+        )
+        {
+            lines.Add(
+                $"the application's databases are recovered from {pages.Node}: last entry "
+                    + $"{Words.Number(pages.Last.Index.Value)}, term {Words.Number(pages.Last.Term.Value)}"
+            );
+        }
+        else
+        {
+            lines.AddRange(
+                from source in recovery.Sources.Skip(1)
+                group source.Group by source.Node into groups
+                select $"{GroupPlans.Describe([.. groups])}: recovered from {groups.Key}"
+            );
+        }
+
+        lines.AddRange(
+            from source in recovery.Sources.Skip(1)
+            where source.WhyNot is not null
+            group source.Group by (source.Node, source.WhyNot) into groups
+            select $"note: {groups.Key.Node} in {GroupPlans.Describe([.. groups])}: {groups.Key.WhyNot}"
+        );
+        lines.AddRange(
+            from each in recovery.Groups
+            from copy in each.Members.Except(each.Followers)
+            group each.Id by copy.State.Node into groups
+            select $"note: {groups.Key} is ahead in {GroupPlans.Describe([.. groups])} and can't rejoin: "
+                + "replace it with a new node"
+        );
+        if (!recovery.UnregisteredGroups.IsEmpty)
+        {
+            lines.Add(
+                $"note: the creation of {GroupPlans.Describe(recovery.UnregisteredGroups)} was lost, "
+                    + "but the data is kept"
+            );
+        }
+
+        return string.Concat(lines.Concat(DescribeLostGroups(recovery)).Select(static line => $"  {line}\n"));
+    }
+
+    private static string[] DescribeLostGroups(RecoveryPlan recovery) =>
+        recovery.LostGroups.IsEmpty
+            ? []
+            : [$"{GroupPlans.Describe(recovery.LostGroups)} can't be recovered: no survivor has the data"];
+
+    private static void WriteJson(Utf8JsonWriter json, RecoveryPlan recovery, string[] directories)
+    {
+        RecoveryPlan.Copy[] survivors = recovery.Groups[0].Ranked;
         json.WriteString("cluster", survivors[0].State.Cluster.ToString());
         json.WriteString("voter", survivors[0].State.Node.ToString());
         json.WriteStartArray("survivors");
-        foreach (Survivor each in survivors)
+        foreach (RecoveryPlan.Copy each in survivors)
         {
             json.WriteStartObject();
             json.WriteString("id", each.State.Node.ToString());
-            json.WriteString("directory", each.Directory);
+            json.WriteString("directory", directories[each.Disk]);
             json.WriteNumber("lastIndex", each.State.Last.Index.Value);
             json.WriteNumber("lastTerm", each.State.Last.Term.Value);
             json.WriteNumber("knownCommitted", each.State.Commit.Value);
@@ -348,8 +325,28 @@ internal static class ForceRemove
         }
 
         json.WriteEndArray();
-        json.WriteStartArray("lost");
-        foreach (NodeId id in lostIds)
+        json.WriteStartArray("groups");
+        foreach (SurvivorState source in recovery.Sources)
+        {
+            json.WriteStartObject();
+            json.WriteString("group", source.Group.ToString());
+            json.WriteString("voter", source.Node.ToString());
+            json.WriteNumber("lastIndex", source.Last.Index.Value);
+            json.WriteNumber("lastTerm", source.Last.Term.Value);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        WriteIds(json, "lostGroups", recovery.LostGroups);
+        WriteIds(json, "unregisteredGroups", recovery.UnregisteredGroups);
+        WriteIds(json, "lost", recovery.LostMembers);
+    }
+
+    private static void WriteIds<T>(Utf8JsonWriter json, string name, ImmutableArray<T> ids)
+        where T : struct
+    {
+        json.WriteStartArray(name);
+        foreach (T id in ids)
         {
             json.WriteStringValue(id.ToString());
         }
@@ -375,6 +372,7 @@ internal static class ForceRemove
                 or StorageRefusedException
                 or StorageFailedException
                 or SnapshotException
+                or InvalidDataException
                 or DiskException
                 or IOException;
 
@@ -384,6 +382,4 @@ internal static class ForceRemove
             Facts = [exception.Message.TrimEnd('.')],
             Outcome = Outcome.NotApplied,
         };
-
-    private sealed record Survivor(string Directory, SurvivorState State);
 }

@@ -11,14 +11,26 @@ namespace Graft;
 /// (docs/internals/recovery.md).
 /// </summary>
 /// <remarks>
-/// First inspect each survivor (<see cref="Inspect"/>). Then recover each group from the most complete survivor
-/// (<see cref="Recover"/>), and apply the recovery to the other survivors (<see cref="Follow"/>) before starting any of
-/// them. Data that only the lost nodes had is lost.
+/// Use <see cref="Plan"/> if one machine can access all survivors' directories. Otherwise, inspect each survivor
+/// (<see cref="Inspect"/>), recover each group from the most complete one (<see cref="Recover"/>), and apply the
+/// recovery to the others (<see cref="Follow"/>) before starting any. Data that only the lost nodes had is lost.
 /// </remarks>
 public static class ClusterRecovery
 {
     // More than the number of elections that a cluster can have held since a survivor last saw one.
     private const ulong TermJump = 1 << 20;
+
+    /// <summary>Inspects all survivors, and plans the recovery of every group.</summary>
+    /// <param name="survivors">The data directories of the stopped surviving nodes. See <see cref="FileDisk"/>.</param>
+    /// <inheritdoc cref="Inspect" path="/exception"/>
+    public static RecoveryPlan Plan(IEnumerable<IDisk> survivors)
+    {
+        ArgumentNullException.ThrowIfNull(survivors);
+        IDisk[] disks = [.. survivors];
+        return disks.Length == 0
+            ? throw new ArgumentException("At least one survivor is required.", nameof(survivors))
+            : new RecoveryPlan(disks, [.. disks.SelectMany(ListCopies)]);
+    }
 
     /// <summary>Describes a stopped node's copy of each group.</summary>
     /// <remarks>
@@ -92,7 +104,7 @@ public static class ClusterRecovery
         Survivor[] chosen = Choose(all, options, log.Recovery.MayLackGroups);
         foreach (Survivor own in chosen)
         {
-            ThrowIfUnfit(own, others, options.AcceptsLoss);
+            ThrowIfUnfit(own.State, own.IsWitness, others, options.AcceptsLoss);
         }
 
         SurvivorState[] named = [.. others.Where(other => chosen.Any(own => own.State.Group == other.Group))];
@@ -197,6 +209,31 @@ public static class ClusterRecovery
         log.MakeDurable(writes);
         log.Close();
         return [.. written];
+    }
+
+    internal static Epoch NextEpoch(Epoch latest, ulong? drawn) =>
+        latest.Next(drawn ?? BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+
+    private static List<RecoveryPlan.Copy> ListCopies(IDisk disk, int position)
+    {
+        using WriteAheadLog log = Open(disk, out SnapshotStore snapshots, out NodeIdentity identity);
+        List<RecoveryPlan.Copy> copies = [];
+        foreach (RecoveredGroup group in log.Recovery.Groups)
+        {
+            var own = Survivor.Of(identity, group, snapshots);
+            GroupRegistry? registry =
+                group.Id == GroupRegistry.First && !own.IsWitness
+                    ? StoredGroups.Read(log, snapshots, own.Restore.State)
+                    : null;
+            copies.Add(new RecoveryPlan.Copy(position, own.State, own.IsWitness, registry));
+        }
+
+        log.Close();
+        return copies.Exists(static copy => copy.State.Group == GroupRegistry.First)
+            ? copies
+            : throw new RecoveryRefusedException(
+                $"The log of {identity.Node} does not contain the default group. Recover without that node."
+            );
     }
 
     private static WriteAheadLog Open(IDisk disk, out SnapshotStore snapshots, out NodeIdentity identity)
@@ -308,9 +345,7 @@ public static class ClusterRecovery
             .MaxBy(static each => each.Number);
         if (options.PartOf is not { } part)
         {
-            return latest.Next(
-                options.Drawn ?? BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))
-            );
+            return NextEpoch(latest, options.Drawn);
         }
 
         Epoch reached = chosen
@@ -333,14 +368,18 @@ public static class ClusterRecovery
             VotesInOutgoing = false,
         };
 
-    private static void ThrowIfUnfit(Survivor survivor, IReadOnlyCollection<SurvivorState> others, bool acceptsLoss)
+    internal static void ThrowIfUnfit(
+        SurvivorState own,
+        bool isWitness,
+        IReadOnlyCollection<SurvivorState> others,
+        bool acceptsLoss
+    )
     {
-        SurvivorState own = survivor.State;
-        if (own.WhyNot is { } reason && (survivor.IsWitness || !acceptsLoss))
+        if (own.WhyNot is { } reason && (isWitness || !acceptsLoss))
         {
             throw new RecoveryRefusedException(
                 $"{own.Group} can't be recovered from {own.Node}. "
-                    + $"{reason}{(survivor.IsWitness ? "" : " If there is no other survivor, accept the data loss.")}"
+                    + $"{reason}{(isWitness ? "" : " If there is no other survivor, accept the data loss.")}"
             );
         }
 
@@ -382,7 +421,7 @@ public static class ClusterRecovery
         }
     }
 
-    private static void ThrowIfMoreComplete(SurvivorState own, SurvivorState other, bool acceptsLoss)
+    internal static void ThrowIfMoreComplete(SurvivorState own, SurvivorState other, bool acceptsLoss)
     {
         string lack =
             $"{other.Node} has the log of {own.Group} up to {other.Last}, but {own.Node} only up to {own.Last}. "

@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Storage;
 using Shards;
 
 namespace Graft.Guide.Tests;
@@ -97,16 +98,18 @@ static class Requests
         }
     }
 
-    public static async Task RemoveEverywhereAsync(GraftNode node, NodeId lost)
+    public static async Task RemoveEverywhereAsync(GraftNode node, NodeId id)
     {
-        foreach (GroupStatus status in (await node.StatusAsync()).Groups)
+        await node.ChangeMembersAsync(new MembersRequest(MembershipChange.None.Remove(id)), TimeSpan.FromMinutes(1));
+    }
+
+    public static void Recover()
+    {
+        RecoveryPlan recovery = ClusterRecovery.Plan([new FileDisk("/mnt/node1"), new FileDisk("/mnt/node2")]);
+        Console.WriteLine($"These nodes must stay off: {string.Join(", ", recovery.LostMembers)}");
+        if (recovery.IsNeeded)
         {
-            Roster roster = node.Group(status.Group).Roster;
-            MembersView view = await roster.ListAsync();
-            if (view.Find(lost) is not null)
-            {
-                await roster.ChangeAsync(new MembersRequest(MembershipChange.None.Remove(lost), view.Index));
-            }
+            recovery.Apply();
         }
     }
 
