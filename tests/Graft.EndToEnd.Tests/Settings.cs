@@ -22,6 +22,9 @@ internal static class Settings
     /// <summary>Whether to start pods in every order instead of just one.</summary>
     internal static bool HasAllPodOrders => Number("GRAFT_POD_ORDERS", 0) != 0;
 
+    /// <summary>The number of groups in <see cref="ManyGroupsTests"/>, or zero to skip those tests.</summary>
+    internal static int Groups => Number("GRAFT_GROUPS", 0);
+
     /// <summary>The release that the upgrade tests start from: <c>GRAFT_RELEASED</c>, or the latest one.</summary>
     internal static string ReleasedCommit =>
         Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit ? commit : "ac1acd65";
