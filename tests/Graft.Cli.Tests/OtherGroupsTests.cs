@@ -108,7 +108,12 @@ public sealed class OtherGroupsTests
             Assert.Contains("in group g200", removal.Talk, StringComparison.Ordinal);
             Assert.StartsWith("CRITICAL no-leader", check.Out, StringComparison.Ordinal);
             Assert.Contains("group g200: no leader", check.Out, StringComparison.Ordinal);
+            Assert.Contains("is not complete in group g200: no leader responded", check.Out, StringComparison.Ordinal);
             await AssertThirdIsAsync(null);
+
+            await _nodes[0].DeleteGroupAsync(Unhosted, Limit, Cancellation);
+            await _cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await RunAsync(0, "status", "--check");
         });
 
     [Fact]

@@ -26,9 +26,6 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     /// </summary>
     internal bool IsListed { get; init; }
 
-    /// <summary>Names the first few groups, and counts the rest.</summary>
-    internal static string Describe(IReadOnlyCollection<GroupId> groups) => MemberText.Groups(groups);
-
     /// <summary>Adds the nodes that belong only to other groups to the default group's members.</summary>
     internal MembersView WithAllMembers(MembersView view) =>
         view with
@@ -184,12 +181,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
         }
         catch (OperationCanceledException)
         {
-            throw new FailureException(
-                new Failure(FailureCode.Interrupted, "interrupted")
-                {
-                    Outcome = method == CallMethod.ChangeMembers ? Outcome.Unknown : Outcome.None,
-                }
-            );
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted"));
         }
     }
 

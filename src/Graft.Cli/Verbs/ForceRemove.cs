@@ -274,7 +274,7 @@ internal static class ForceRemove
             lines.AddRange(
                 from source in recovery.Sources.Skip(1)
                 group source.Group by source.Node into groups
-                select $"{GroupPlans.Describe([.. groups])}: recovered from {groups.Key}"
+                select $"{MemberText.Groups([.. groups])}: recovered from {groups.Key}"
             );
         }
 
@@ -282,19 +282,19 @@ internal static class ForceRemove
             from source in recovery.Sources.Skip(1)
             where source.WhyNot is not null
             group source.Group by (source.Node, source.WhyNot) into groups
-            select $"note: {groups.Key.Node} in {GroupPlans.Describe([.. groups])}: {groups.Key.WhyNot}"
+            select $"note: {groups.Key.Node} in {MemberText.Groups([.. groups])}: {groups.Key.WhyNot}"
         );
         lines.AddRange(
             from each in recovery.Groups
             from copy in each.Members.Except(each.Followers)
             group each.Id by copy.State.Node into groups
-            select $"note: {groups.Key} is ahead in {GroupPlans.Describe([.. groups])} and can't rejoin: "
+            select $"note: {groups.Key} is ahead in {MemberText.Groups([.. groups])} and can't rejoin: "
                 + "replace it with a new node"
         );
         if (!recovery.UnregisteredGroups.IsEmpty)
         {
             lines.Add(
-                $"note: the creation of {GroupPlans.Describe(recovery.UnregisteredGroups)} was lost, "
+                $"note: the creation of {MemberText.Groups(recovery.UnregisteredGroups)} was lost, "
                     + "but the data is kept"
             );
         }
@@ -305,7 +305,7 @@ internal static class ForceRemove
     private static string[] DescribeLostGroups(RecoveryPlan recovery) =>
         recovery.LostGroups.IsEmpty
             ? []
-            : [$"{GroupPlans.Describe(recovery.LostGroups)} can't be recovered: no survivor has the data"];
+            : [$"{MemberText.Groups(recovery.LostGroups)} can't be recovered: no survivor has the data"];
 
     private static void WriteJson(Utf8JsonWriter json, RecoveryPlan recovery, string[] directories)
     {

@@ -112,7 +112,7 @@ internal static class MemberChange
             request,
             cancellation
         );
-        string names = GroupPlans.Describe([.. others.Planned.Select(static each => each.Group)]);
+        string names = MemberText.Groups([.. others.Planned.Select(static each => each.Group)]);
         string scope =
             others.Planned.Count == 0 ? summary
             : skipsDefault ? $"{summary} in {names}"
@@ -136,7 +136,7 @@ internal static class MemberChange
             );
             if (others.Unplanned.Count > 0)
             {
-                run.Inform($"the plan omits {OtherGroups.Describe(others.Unplanned)}: no leader responded");
+                run.Inform($"the plan omits {MemberText.Groups(others.Unplanned)}: no leader responded");
                 return (int)FailureCode.Incomplete;
             }
 
@@ -259,7 +259,7 @@ internal static class MemberChange
                 ),
             cancellation
         );
-        string refusing = GroupPlans.Describe([.. plans.Refused.Select(static each => each.Group)]);
+        string refusing = MemberText.Groups([.. plans.Refused.Select(static each => each.Group)]);
         return plans.Refused is [var first, ..]
             ? throw new FailureException(
                 new Failure(FailureCode.Refused, $"the membership change was rejected by {refusing}")
@@ -284,7 +284,7 @@ internal static class MemberChange
         }
         catch (FailureException failed) when (groups.Leaderless.Count > 0)
         {
-            string fact = $"the members of {GroupPlans.Describe(groups.Leaderless)} are unknown: no leader responded";
+            string fact = $"the members of {MemberText.Groups(groups.Leaderless)} are unknown: no leader responded";
             throw new FailureException(failed.Failure with { Facts = failed.Failure.Facts.Add(fact) });
         }
     }

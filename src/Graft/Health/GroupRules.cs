@@ -19,7 +19,49 @@ internal static class GroupRules
         "Start, add or remove the member."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Leaderless, Voters]);
+    internal static readonly ConditionKind Pending = new(
+        "membership-pending",
+        HealthQuestion.Write,
+        "A membership change has not reached all groups yet.",
+        "Keep removed nodes running, and fix the cause that is named. The opposite change cancels the pending one."
+    );
+
+    /// <summary>See <see cref="NodeStatus.PendingMembershipChange"/>.</summary>
+    internal static readonly Fact PendingChange = new("membership-pending");
+
+    internal static readonly RuleSet Rules = new(
+        static facts => FindPending(facts).Concat(Evaluate(facts)),
+        [Leaderless, Voters, Pending]
+    );
+
+    // A follower's record may be outdated, so it counts only if the leader's release may not know of such records.
+    private static IEnumerable<Condition> FindPending(ClusterFacts facts)
+    {
+        if (facts.Default.View is not { } view || facts.Find(view.Leader)?.Vitals is not { } leader)
+        {
+            yield break;
+        }
+
+        if (PendingChange.Text(leader) is { } reason)
+        {
+            yield return Pending.Failing(reason, "the cluster keeps trying; keep removed nodes running until then") with
+            {
+                Summary = reason,
+                Hint = "keep removed nodes running until the membership change is complete",
+            };
+        }
+        else if (
+            facts
+                .Vitals.Where(each => each.Version != leader.Version)
+                .Select(PendingChange.Text)
+                .OfType<string>()
+                .FirstOrDefault() is
+            { } recorded
+        )
+        {
+            yield return Pending.Warning(recorded, "upgrade the leader, or repeat the graft member command");
+        }
+    }
 
     // Groups with the same problem share a condition, so the number of conditions depends on the number of nodes and
     // not on the number of groups.

@@ -43,6 +43,10 @@ internal sealed class ClusterMembership(
 
     private NodeId Self => runtime.Identity.Node;
 
+    /// <summary>Adds the unfinished changes to a health report.</summary>
+    internal NodeVitals Describe(NodeVitals vitals) =>
+        Pending is { Length: > 0 } pending ? GroupRules.PendingChange.Set(vitals, pending) : vitals;
+
     /// <summary>Changes the members of all groups, from any node.</summary>
     /// <exception cref="RejectedException">No group was changed.</exception>
     /// <exception cref="UnknownOutcomeException">The change is not complete, or may not be.</exception>

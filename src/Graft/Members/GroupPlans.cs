@@ -11,8 +11,6 @@ internal sealed record GroupPlans(
     IReadOnlyList<GroupId> Unplanned
 )
 {
-    private const int NamesMax = 5;
-
     internal bool IsEmpty => Planned.Count + Unplanned.Count == 0;
 
     /// <summary>The plans that are refused for a reason that waiting doesn't remove.</summary>
@@ -37,11 +35,6 @@ internal sealed record GroupPlans(
                     )
             ),
         ];
-
-    /// <summary>Names the first few groups, and counts the rest.</summary>
-    internal static string Describe(IReadOnlyCollection<GroupId> groups) =>
-        $"{(groups.Count == 1 ? "group" : "groups")} {string.Join(", ", groups.Take(NamesMax))}"
-        + (groups.Count > NamesMax ? FormattableString.Invariant($" and {groups.Count - NamesMax:N0} more") : "");
 
     /// <summary>Has each group's leader check its part of a change.</summary>
     internal static async Task<GroupPlans> QueryAsync(

@@ -41,7 +41,7 @@ internal sealed class MembershipReconciler(ClusterRoutes routes, IReadOnlyList<P
     {
         GroupId[] groups = [.. _obstacles.Where(row => awaited.Any(row.Value.Delays)).Select(static row => row.Key)];
         string text =
-            groups.Length > 0 ? $"{GroupPlans.Describe(groups)}: {_obstacles[groups[0]].Reason}"
+            groups.Length > 0 ? $"{MemberText.Groups(groups)}: {_obstacles[groups[0]].Reason}"
             : _whyUnlisted is null ? ""
             : $"the other groups: {_whyUnlisted}";
         return (Target?.WithNames(text) ?? text).TrimEnd('.');

@@ -80,7 +80,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         {
             OnNotification = seams.Told,
             OwnName = () => Name,
-            Supplement = vitals => _maintenance!.Startup.Describe(_priorities.Describe(vitals)),
+            Supplement = vitals => _maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals))),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var predecessors = new Predecessors(runtime, seams.Disk, options);

@@ -173,7 +173,7 @@ public sealed class RecoveryPlan
         if (!LostGroups.IsEmpty && !acceptsLoss)
         {
             throw new RecoveryRefusedException(
-                $"No survivor has the data of {GroupPlans.Describe(LostGroups)}. Add a survivor that has, or accept "
+                $"No survivor has the data of {MemberText.Groups(LostGroups)}. Add a survivor that has, or accept "
                     + "the data loss to recover the other groups."
             );
         }
