@@ -134,8 +134,6 @@ public sealed partial class GraftNode : IAsyncDisposable
 
     internal HealthMonitor Health { get; }
 
-    internal ClusterMembership Members { get; }
-
     /// <summary>Returns <see cref="NodeOptions.DependentGroup"/>, if that group exists on this node.</summary>
     internal GraftGroup? FindDependentGroup() =>
         _options.DependentGroup is { } id && _runtime.Find(id) is { } group ? Handle(group) : null;
@@ -329,21 +327,6 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public Task DeleteGroupAsync(GroupId id, TimeSpan timeout = default, CancellationToken cancellation = default) =>
         _groupRequests.DeleteAsync(id, timeout, cancellation);
-
-    /// <summary>Changes the members of all groups. Repeating a request is safe, and waits for the change.</summary>
-    /// <remarks>
-    /// Once the default group has the change, the cluster finishes it even if this node or any leader fails.
-    /// </remarks>
-    /// <param name="request">The change. Its expected index, if any, is that of the default group.</param>
-    /// <param name="timeout">The timeout for the whole call, or zero for the default.</param>
-    /// <param name="cancellation">Cancels the wait, but not the change.</param>
-    /// <exception cref="RejectedException">No group was changed, for example because one refused.</exception>
-    /// <exception cref="UnknownOutcomeException">The change isn't complete. Keep removed nodes running.</exception>
-    public Task<MembersChanged> ChangeMembersAsync(
-        MembersRequest request,
-        TimeSpan timeout = default,
-        CancellationToken cancellation = default
-    ) => Members.ChangeAsync(request, timeout, cancellation);
 
     /// <summary>
     /// Removes this node from all of its groups. The node keeps running, but is idle. A leader transfers leadership
