@@ -11,6 +11,7 @@ internal sealed class NodeHealthCollector : IDisposable
     private readonly LastBackupFile _backups;
     private readonly RecentTimes _commits;
     private readonly RecentTimes _flushes;
+    private readonly MemoryHealth _memory;
     private readonly ITimer _timer;
     private bool _hasChanged;
 
@@ -20,6 +21,7 @@ internal sealed class NodeHealthCollector : IDisposable
         cluster.Node.Runtime.Callbacks.BackedUp += RecordBackup;
         _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
         _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
+        _memory = new MemoryHealth(cluster.Options.SqliteMemory, TimeProvider.System);
         _timer = TimeProvider.System.CreateTimer(
             static collector => ((NodeHealthCollector)collector!).Sample(),
             this,
@@ -104,6 +106,7 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
+        vitals = _memory.AddTo(vitals);
         vitals = ActivityHealth.AddTo(vitals, Database.Machine?.Activity.List(includesSql: false) ?? []);
         vitals = WithChanges(_cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals);
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
@@ -183,5 +186,6 @@ internal sealed class NodeHealthCollector : IDisposable
     {
         _commits.Sample();
         _flushes.Sample();
+        _memory.Sample();
     }
 }

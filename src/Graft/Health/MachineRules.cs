@@ -2,7 +2,7 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Checks the disks and clocks of the members' machines.</summary>
+/// <summary>Checks the disks, memory and clocks of the members' machines.</summary>
 internal static class MachineRules
 {
     internal static readonly ConditionKind Disk = new(
@@ -26,7 +26,19 @@ internal static class MachineRules
         "Synchronize the clocks with chrony or ntpd."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Disk, Flush, Clocks]);
+    internal static readonly ConditionKind Memory = new(
+        "memory",
+        HealthQuestion.Write,
+        "A node has failed a request for lack of memory in the last ten minutes.",
+        "[Raise `--memory`](memory.md), or send smaller requests."
+    );
+
+    /// <summary>The number of refusals since the node last had none for ten minutes.</summary>
+    internal static readonly Fact MemoryRefusals = new("memory-refusals");
+
+    internal static readonly Fact MemoryBudget = new("memory-budget");
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Disk, Flush, Memory, Clocks]);
 
     // The default size of a log segment. With less free space, a node of any release can't extend its log.
     private const long SegmentBytes = 64 << 20;
@@ -58,6 +70,18 @@ internal static class MachineRules
 
         foreach ((MemberFacts member, NodeVitals vitals) in facts.Reports)
         {
+            if (MemoryRefusals.Number(vitals) is { } refusals && MemoryBudget.Number(vitals) is { } budget)
+            {
+                yield return Memory
+                    .Warning(
+                        $"{member.Name} is short of memory: its budget of {Words.Bytes(budget)} recently had no room "
+                            + $"for {Words.Number(refusals)} of its requests",
+                        "raise --memory, or send smaller requests:",
+                        "graft help memory"
+                    )
+                    .On(member);
+            }
+
             if (vitals.FlushSlow is { } slow && slow > FlushMax)
             {
                 yield return Flush
