@@ -160,6 +160,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.ChangeMembers, ".....a")]
     [InlineData(CallMethod.Transfer, ".....a")]
     [InlineData(CallMethod.Vitals, "nrwbta")]
+    [InlineData(CallMethod.MemberVitals, "nrwbta")]
     [InlineData(CallMethod.Removed, ".....a")]
     [InlineData(CallMethod.FindSnapshot, ".....a")]
     [InlineData(CallMethod.OfferSnapshot, ".....a")]
