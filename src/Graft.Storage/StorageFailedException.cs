@@ -28,6 +28,15 @@ public sealed class StorageFailedException : Exception
     internal StorageFailedException(DiskException failure)
         : this(failure.Operation, failure.Path, failure) { }
 
+    /// <param name="change">What another process has done to a file that recovery needs.</param>
+    internal StorageFailedException(string change)
+        : base(
+            $"Storage accepts no more writes, because a restart couldn't recover them: {change} while the node was "
+                + "running. If the files were only moved, move them back and restart the node. Otherwise replace the "
+                + "node, or restore a backup if no other node has the data.",
+            new DiskException(DiskError.NotFound, "verify", "", change)
+        ) => (Operation, Path) = ("verify", "");
+
     /// <summary>The operation that failed, such as "flush" or "write".</summary>
     public string Operation { get; }
 

@@ -25,17 +25,26 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
 
     internal bool Contains(string name) => disk.FileExists(PathOf(name));
 
-    internal IDiskFile Open(string name) => disk.Open(PathOf(name), DiskAccess.ReadWrite);
+    internal IDiskFile Open(string name)
+    {
+        Track(name);
+        return disk.Open(PathOf(name), DiskAccess.ReadWrite);
+    }
 
     /// <summary>Creates a file, waiting for space if necessary.</summary>
     internal IDiskFile CreateFile(string name)
     {
         IDiskFile? file = null;
         Retry(() => file = disk.Open(PathOf(name), DiskAccess.Create));
+        Track(name);
         return file!;
     }
 
-    internal void Rename(string name, string newName) => disk.Rename(PathOf(name), PathOf(newName));
+    internal void Rename(string name, string newName)
+    {
+        disk.Rename(PathOf(name), PathOf(newName));
+        Track(newName);
+    }
 
     internal void Delete(string name) => disk.DeleteIfExists(PathOf(name));
 
@@ -85,6 +94,14 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
         if (onDiskFull?.Invoke() != true)
         {
             throw failure;
+        }
+    }
+
+    private void Track(string name)
+    {
+        if (name == StoreNames.Control || StoreNames.IsData(name))
+        {
+            disk.Tracking()?.Add(PathOf(name), FileUse.State);
         }
     }
 }

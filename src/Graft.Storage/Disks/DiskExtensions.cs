@@ -3,9 +3,13 @@ namespace Graft.Storage;
 /// <summary>Helpers built on <see cref="IDisk"/>.</summary>
 internal static class DiskExtensions
 {
+    /// <summary>Returns the disk's tracked files, or null if no other process can change the disk.</summary>
+    internal static TrackedFiles? Tracking(this IDisk disk) => (disk as FileDisk)?.Tracked;
+
     /// <summary>Deletes a file if it exists. Does not fsync the directory.</summary>
     internal static void DeleteIfExists(this IDisk disk, string path)
     {
+        disk.Tracking()?.Remove(path);
         if (disk.FileExists(path))
         {
             disk.Delete(path);

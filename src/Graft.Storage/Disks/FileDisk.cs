@@ -41,9 +41,12 @@ public sealed class FileDisk : IDisk
         ArgumentException.ThrowIfNullOrEmpty(root);
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         _calls = calls;
+        Tracked = new TrackedFiles(calls, Resolve);
     }
 
     internal ISystemCalls Calls => _calls;
+
+    internal TrackedFiles Tracked { get; }
 
     /// <inheritdoc/>
     public void CreateDirectory(string directory)
@@ -155,7 +158,10 @@ public sealed class FileDisk : IDisk
     /// <inheritdoc/>
     public void Rename(string file, string newPath)
     {
-        SystemResult renamed = _calls.Rename(Resolve(file), Resolve(newPath));
+        (string source, string target) = (Resolve(file), Resolve(newPath));
+        Tracked.Remove(file);
+        Tracked.Remove(newPath);
+        SystemResult renamed = _calls.Rename(source, target);
         if (renamed.Failed)
         {
             throw new DiskException(
@@ -170,7 +176,9 @@ public sealed class FileDisk : IDisk
     /// <inheritdoc/>
     public void Delete(string file)
     {
-        SystemResult deleted = _calls.Delete(Resolve(file));
+        string path = Resolve(file);
+        Tracked.Remove(file);
+        SystemResult deleted = _calls.Delete(path);
         if (deleted.Failed)
         {
             throw Error("delete", file, deleted.Error);
@@ -213,6 +221,8 @@ public sealed class FileDisk : IDisk
             content.Dispose();
             throw;
         }
+
+        Tracked.Add(file, FileUse.Lock);
 
         // The file is not deleted on release. Otherwise one process could lock the unlinked file while another created
         // and locked a new one.

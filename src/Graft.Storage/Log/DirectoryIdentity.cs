@@ -104,6 +104,33 @@ internal sealed class DirectoryIdentity
         WriteBoth();
     }
 
+    /// <summary>Describes how the file differs from this start's, or returns null. Thread-safe.</summary>
+    /// <exception cref="DiskException">The file can't be opened for writing, or can't be read.</exception>
+    internal string? FindChange()
+    {
+        if (!_disk.FileExists(Path))
+        {
+            return "the 'identity' file was deleted or moved";
+        }
+
+        // One copy is enough, as at startup. The writer may be updating the other.
+        using IDiskFile file = _disk.Open(Path, DiskAccess.ReadWrite);
+        var reader = new DirectoryIdentity(_disk, _options);
+        try
+        {
+            return IsCurrent(0) || IsCurrent(SlotSize) ? null
+                : reader._unreadable is { } failure ? throw failure
+                : "the 'identity' file was overwritten";
+        }
+        catch (StorageRefusedException)
+        {
+            return "the 'identity' file was replaced with another node's";
+        }
+
+        bool IsCurrent(int at) =>
+            reader.TryReadSlot(file, at, out _, out uint starts, out _, out _) && starts == Incarnation;
+    }
+
     private void Read()
     {
         using IDiskFile file = _disk.Open(Path, DiskAccess.Read);

@@ -171,6 +171,7 @@ public sealed partial class WriteAheadLog
     {
         foreach ((ulong number, string path, IDiskFile file) in recovery.Needed)
         {
+            _files.Add(path);
             _segments.Add(
                 number,
                 new Segment(number, path, file, file.Length)

@@ -103,6 +103,7 @@ public sealed partial class WriteAheadLog
         // All of recovery relies on this: a batch is never written before the previous one is durable.
         Invariant.Check(_isOpen && !_isInFlight && _durableBatch == _writtenBatch, _durableBatch, _writtenBatch);
         (ReadOnlyMemory<byte> batch, long at) = CloseBatch();
+        _files.OnWritten(batch.Span, at);
         if (_direct.IsOpen)
         {
             // A direct write blocks until the device has the data, and callers expect only Flush to wait for the disk.
@@ -150,6 +151,11 @@ public sealed partial class WriteAheadLog
             }
 
             FlushToken token = FlushToken.Flush(_active.File, _writtenBatch);
+            if (_files.OnFlushed() is { } loss)
+            {
+                throw _failure = loss;
+            }
+
             _durableBatch = token.Batch;
             if (_active.Number > _identity!.NewestSegment)
             {

@@ -30,6 +30,7 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly SortedDictionary<ulong, Segment> _segments = [];
     private readonly EntryIndexPool _indexPool = new();
     private readonly DirectAppender _direct = new();
+    private readonly LogFileCheck _files;
 
     // The batch that Write has left for Flush to write with direct I/O.
     private (ReadOnlyMemory<byte> Bytes, long At) _unwritten;
@@ -53,6 +54,7 @@ public sealed partial class WriteAheadLog : IDisposable
             new TailBlock(options.BlockBytes),
             new TailBlock(options.BlockBytes),
         ];
+        _files = new LogFileCheck(disk);
         _spares = new SparePool(disk, Directory, options.SegmentBytes);
     }
 
@@ -167,8 +169,12 @@ public sealed partial class WriteAheadLog : IDisposable
         _lock.Dispose();
     }
 
+    /// <inheritdoc cref="LogFileCheck.FindLoss"/>
+    internal StorageFailedException? FindLoss() => _files.FindLoss(_identity!);
+
     private void CloseFiles()
     {
+        _disk.Tracking()?.Clear();
         lock (_gate)
         {
             foreach (Segment segment in _segments.Values)

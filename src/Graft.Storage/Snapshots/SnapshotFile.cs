@@ -188,6 +188,7 @@ internal sealed class SnapshotFile
         try
         {
             _disk.Rename(_path, _target);
+            _disk.Tracking()?.Add(_target, FileUse.Snapshot);
         }
         catch (DiskException exception)
         {

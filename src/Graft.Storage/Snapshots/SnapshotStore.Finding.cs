@@ -60,6 +60,7 @@ public sealed partial class SnapshotStore
                 case SnapshotValidity.Valid:
                     ThrowIfFailed();
                     FlushNames(group);
+                    _disk.Tracking()?.Add(SnapshotPaths.Snapshot(group, last), FileUse.Snapshot);
                     return verdict.Description!.Snapshot;
 
                 case SnapshotValidity.Damaged:
@@ -71,6 +72,33 @@ public sealed partial class SnapshotStore
         }
 
         return null;
+    }
+
+    /// <summary>Finds the groups whose newest snapshot another process has deleted or changed.</summary>
+    /// <inheritdoc cref="TrackedFile.FindChange" path="/exception"/>
+    internal List<(GroupId Group, string Change)> FindLost()
+    {
+        List<(GroupId, string)> lost = [];
+        TrackedFile[] all = _disk.Tracking()?.List(FileUse.Snapshot) ?? [];
+        foreach (
+            IGrouping<string, TrackedFile> files in all.GroupBy(
+                static file => file.Path.Split('/')[1],
+                StringComparer.Ordinal
+            )
+        )
+        {
+            if (files.Last().FindChange() is { } change && SnapshotPaths.TryParseGroup(files.Key, out GroupId group))
+            {
+                lost.Add((group, change));
+                lock (_lock)
+                {
+                    // The next snapshot may have to create the directory again.
+                    _durable.Remove(group);
+                }
+            }
+        }
+
+        return lost;
     }
 
     /// <summary>Deletes all but the newest valid snapshots, and any partial transfers that they supersede.</summary>

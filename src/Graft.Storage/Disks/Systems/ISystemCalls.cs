@@ -62,6 +62,13 @@ internal unsafe interface ISystemCalls
 
     SystemResult Exists(string path);
 
+    /// <summary>Identifies the file at a path. By default, only checks that there is one.</summary>
+    SystemResult Identify(string path, bool withTime, out InodeStatus status)
+    {
+        status = default;
+        return Exists(path);
+    }
+
     SystemResult Rename(string path, string newPath);
 
     SystemResult Delete(string path);

@@ -6,6 +6,10 @@ namespace Graft.Storage;
 internal sealed unsafe class LinuxCalls : UnixCalls
 {
     private const uint SYNC_FILE_RANGE_WRITE = 2;
+    private const int AT_FDCWD = -100;
+    private const uint STATX_MTIME = 0x40;
+    private const uint STATX_INO = 0x100;
+    private const uint STATX_SIZE = 0x200;
 
     // File system types (statfs(2)). Both invalidate cached pages before and after a direct write
     // (fs/iomap/direct-io.c).
@@ -19,6 +23,8 @@ internal sealed unsafe class LinuxCalls : UnixCalls
         Architecture.Arm64 => 0x10000,
         _ => 0,
     };
+
+    private static readonly bool HasStatx = ProbeStatx();
 
     /// <summary>
     /// MAX_RW_COUNT: the most that the kernel writes in one call. Larger writes are shortened, not rejected.
@@ -61,6 +67,23 @@ internal sealed unsafe class LinuxCalls : UnixCalls
         return null;
     }
 
+    // struct statx has 256 bytes on every architecture, with stx_ino at 0x20, stx_size at 0x28, stx_mtime at 0x70 and
+    // the device at 0x88 (linux/stat.h).
+    public override SystemResult Identify(string path, bool withTime, out InodeStatus status)
+    {
+        if (!HasStatx)
+        {
+            return base.Identify(path, withTime, out status);
+        }
+
+        long* fields = stackalloc long[32];
+        uint mask = STATX_INO | STATX_SIZE | (withTime ? STATX_MTIME : 0);
+        SystemResult result = Result(LibC.Describe(AT_FDCWD, path, 0, mask, fields));
+        long modified = withTime ? unchecked((fields[14] * 1_000_000_000) + *(uint*)(fields + 15)) : 0;
+        status = result.Failed ? default : new InodeStatus(fields[17], fields[4], fields[5], modified);
+        return result;
+    }
+
     // With only this flag, the call neither waits nor consumes errors, so the later fsync still reports them
     // (sync_file_range(2)).
     public override void BeginFlush(SafeFileHandle handle, long offset, long length) =>
@@ -71,4 +94,18 @@ internal sealed unsafe class LinuxCalls : UnixCalls
     public override SystemResult FlushDirectory(SafeFileHandle handle) => Result(LibC.Sync(handle));
 
     private protected override long Open(string path, int flags) => LibC.Open(path, flags, FileMode);
+
+    // An old C library lacks the function, and a container's seccomp filter may reject the call.
+    private static bool ProbeStatx()
+    {
+        long* fields = stackalloc long[32];
+        try
+        {
+            return LibC.Describe(AT_FDCWD, "/", 0, STATX_INO, fields) == 0;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return false;
+        }
+    }
 }

@@ -96,6 +96,12 @@ internal abstract unsafe class UnixCalls : ISystemCalls
 
     public SystemResult Exists(string path) => Result(LibC.Access(path, F_OK));
 
+    public virtual SystemResult Identify(string path, bool withTime, out InodeStatus status)
+    {
+        status = default;
+        return Exists(path);
+    }
+
     public SystemResult Rename(string path, string newPath) => Result(LibC.Rename(path, newPath));
 
     public SystemResult Delete(string path) => Result(LibC.Delete(path));
