@@ -82,6 +82,15 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
             }
         }
 
+        // S3 returns this code for the Glacier classes and the archive tiers of Intelligent-Tiering (GetObject).
+        if (exception is AmazonServiceException { ErrorCode: "InvalidObjectState" })
+        {
+            string advice =
+                $"{name} is in cold storage, such as S3 Glacier. Retrieve it, and exclude {url} from the lifecycle "
+                + "rules that move objects there.";
+            return new(ArchiveError.Unreadable, advice, exception) { Object = name };
+        }
+
         (ArchiveError error, string message) = exception is AmazonServiceException { StatusCode: not 0 } response
             ? OfResponse(response)
             : (ArchiveError.Away, $"{Host} is unreachable. Check the network and the endpoint. {Root(exception)}");

@@ -185,6 +185,7 @@ internal sealed class BucketStore : IArchiveStore
                 .. (response.S3Objects ?? []).Select(each => new StoredObject(each.Key[skip..], each.Size ?? 0)
                 {
                     Version = each.ETag,
+                    IsCold = each.StorageClass?.Value is "GLACIER" or "DEEP_ARCHIVE",
                 }),
             ];
 

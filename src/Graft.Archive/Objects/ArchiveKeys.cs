@@ -19,6 +19,9 @@ internal sealed class ArchiveKeys(params IReadOnlyList<ArchiveKey> all)
     /// <summary>Returns the same keys with <see cref="AcceptsPlain"/> set.</summary>
     internal ArchiveKeys AcceptingPlain() => new(all) { AcceptsPlain = true };
 
+    /// <summary>Whether the key with this id is available. Zero stands for no encryption.</summary>
+    internal bool Has(ulong id) => id == 0 || all.Any(key => key.Id == id);
+
     /// <summary>Finds the key that encrypted an object.</summary>
     /// <param name="name">The object's name.</param>
     /// <param name="id">The key id in the object's header, or zero if the object is unencrypted.</param>

@@ -2,7 +2,7 @@ namespace Graft.Archive;
 
 /// <summary>Distinguishes an unreadable object from a storage outage, by reading other objects.</summary>
 /// <remarks>
-/// A bad sector, a lost chunk or cold storage causes the same errors as an outage. But waiting doesn't help, so a
+/// A bad sector or a lost chunk causes the same errors as an outage. But waiting doesn't help, so a
 /// restore must use other objects and the leader must repair the archive.
 /// </remarks>
 /// <param name="inner">The store, which is disposed with this one.</param>
@@ -33,7 +33,8 @@ internal sealed class DiagnosingStore(IArchiveStore inner) : IArchiveStore
             {
                 return await inner.ReadAsync(name, offset, count, cancellation);
             }
-            catch (ArchiveException exception) when (exception.Error != ArchiveError.NotFound)
+            catch (ArchiveException exception)
+                when (exception.Error is not (ArchiveError.NotFound or ArchiveError.Unreadable))
             {
                 if (!await CanReadOtherAsync(name, cancellation))
                 {

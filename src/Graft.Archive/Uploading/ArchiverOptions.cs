@@ -24,6 +24,21 @@ internal sealed record ArchiverOptions
 
     /// <summary>Returns the lines last passed to <see cref="SaveChecks"/> for the same archive and key.</summary>
     internal Func<GroupId, IReadOnlyList<string>>? LoadChecks { get; init; }
+
+    /// <summary>Stores, across restarts, how far back a group's history must reach.</summary>
+    internal Action<GroupId, IReadOnlyList<string>>? SavePromise { get; init; }
+
+    /// <summary>Returns the lines last passed to <see cref="SavePromise"/> for the same archive.</summary>
+    internal Func<GroupId, IReadOnlyList<string>>? LoadPromise { get; init; }
+
+    /// <summary>Stores, across restarts, the sizes, versions and keys of a group's older objects.</summary>
+    internal Action<GroupId, IReadOnlyList<string>>? SaveProbes { get; init; }
+
+    /// <summary>Returns the lines last passed to <see cref="SaveProbes"/> for the same archive, with any key.</summary>
+    internal Func<GroupId, IReadOnlyList<string>>? LoadProbes { get; init; }
+
+    /// <summary>Returns the keys that a restore would use now, which may differ from those read at startup.</summary>
+    internal Func<ArchiveKeys>? ReadKeys { get; init; }
 }
 
 /// <summary>Records that another cluster writes to the archive, so this one must not.</summary>

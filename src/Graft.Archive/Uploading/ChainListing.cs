@@ -60,6 +60,9 @@ internal sealed class ChainListing
 
     internal bool IsFull { get; }
 
+    /// <summary>Whether <see cref="Permanent"/> includes the objects that are older than the chain.</summary>
+    internal bool HasAllPermanent { get; private init; }
+
     /// <summary>The number of objects that the store returned.</summary>
     internal int Count { get; }
 
@@ -91,7 +94,10 @@ internal sealed class ChainListing
         string prefix = $"{all}{NameText.Of(epoch.Value)}/";
         if (start is null || start.ObjectsInAll < PageObjects)
         {
-            return new(await store.ListAllAsync(all, cancellation), prefix, tails, isFull: start is null);
+            return new(await store.ListAllAsync(all, cancellation), prefix, tails, isFull: start is null)
+            {
+                HasAllPermanent = true,
+            };
         }
 
         List<StoredObject> earlier = [];

@@ -145,7 +145,8 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
         };
     }
 
-    private static async Task<CheckedObject> ReadOtherAsync(
+    /// <summary>Verifies the checksums of an object, without interpreting its content.</summary>
+    internal static async Task<CheckedObject> ReadOtherAsync(
         IArchiveStore store,
         ArchiveKeys keys,
         StoredObject listed,

@@ -120,6 +120,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     /// <summary>Returns the errors for a group's objects that this node has found corrupt.</summary>
     internal IReadOnlyList<ArchiveException> FindDamaged(IArchivedGroup group) => UpkeepOf(group).Verifier.Damaged;
 
+    /// <summary>Returns the check of a group's older restore points.</summary>
+    internal HistoryAudit FindHistory(IArchivedGroup group) => UpkeepOf(group).Verifier.History;
+
     /// <summary>Uploads a base snapshot now, and completes once the snapshot has been read back.</summary>
     /// <exception cref="ArchiveException">The snapshot wasn't stored.</exception>
     internal async Task<ArchivedBase> SendBaseAsync(IArchivedGroup group, CancellationToken cancellation)

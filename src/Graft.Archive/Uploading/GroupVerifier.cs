@@ -68,11 +68,15 @@ internal sealed class GroupVerifier
         );
         (_checks, _commits) = (new(archive, group, node, clock), new(group, clock));
         _checks.Load(options.LoadChecks?.Invoke(group.Id) ?? []);
+        History = new(archive, group, _checks, options, clock);
         _findings = new() { At = _started };
     }
 
     /// <summary>The cluster's epoch when this verifier was created.</summary>
     internal Epoch Epoch { get; }
+
+    /// <summary>The check of the older restore points.</summary>
+    internal HistoryAudit History { get; }
 
     /// <summary>The verified restore points, or null if none is verified.</summary>
     internal RestorableState? Restorable =>
@@ -80,6 +84,7 @@ internal sealed class GroupVerifier
             ? point with
             {
                 Lag = _clock.Now - found.PendingSince ?? TimeSpan.Zero,
+                Since = History.ReadableSince is { } since && since > point.Since ? since : point.Since,
             }
             : null;
 
@@ -188,6 +193,7 @@ internal sealed class GroupVerifier
     /// <summary>Stores which objects were verified. Must not run concurrently with <see cref="PollAsync"/>.</summary>
     internal void Save()
     {
+        History.Save();
         if (_checks.HasUnsaved)
         {
             _options.SaveChecks?.Invoke(_group.Id, _checks.Save());
@@ -260,6 +266,11 @@ internal sealed class GroupVerifier
             };
             found = await WithPendingAsync(found, point, point.Last, cancellation);
             _commits.Forget(point.Last);
+        }
+
+        if (found is { Problem: null, Point: not null } && !hasUnread)
+        {
+            await History.RunAsync(listing, cancellation);
         }
 
         (_findings, _chain) = (found, [.. verified.Names]);

@@ -15,6 +15,8 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     private readonly SortedDictionary<int, Member> _members = [];
 
     private readonly Dictionary<(int Node, ArchiveKeys? Keys), IReadOnlyList<string>> _checks = [];
+    private readonly Dictionary<int, IReadOnlyList<string>> _promises = [];
+    private readonly Dictionary<int, IReadOnlyList<string>> _probes = [];
     private EntryId _snapshot;
 
     internal ArchivedCluster(MemoryStore store, TimeProvider time, ulong seed, IEnumerable<StoredEntry>? copied = null)
@@ -48,6 +50,9 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     /// <summary>The problems that the members report.</summary>
     internal string[] Troubles =>
         [.. Members.Select(static member => member.Archiver.Health.Trouble).Where(static text => text.Length > 0)];
+
+    /// <summary>The retention period of the nodes that start from now on.</summary>
+    internal TimeSpan Retention { get; set; } = ArchiverOptions.RetentionDefault;
 
     internal ulong Term { get; private set; }
 
@@ -124,6 +129,11 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             {
                 LoadChecks = _ => _checks.GetValueOrDefault((node, keys)) ?? [],
                 SaveChecks = (_, lines) => _checks[(node, keys)] = lines,
+                LoadPromise = _ => _promises.GetValueOrDefault(node) ?? [],
+                SavePromise = (_, lines) => _promises[node] = lines,
+                LoadProbes = _ => _probes.GetValueOrDefault(node) ?? [],
+                SaveProbes = (_, lines) => _probes[node] = lines,
+                Retention = Retention,
             },
             _time
         );
@@ -165,6 +175,8 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     internal sealed record Member(WeakStore Store, LogRetentionFloor Needed, Group Group, ClusterArchiver Archiver)
     {
         internal RestorableState? Restorable => Archiver.FindRestorable(Group);
+
+        internal HistoryAudit History => Archiver.FindHistory(Group);
     }
 
     internal sealed class Group(ArchivedCluster cluster, int node) : IArchivedGroup
