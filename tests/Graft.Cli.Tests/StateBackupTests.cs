@@ -57,6 +57,44 @@ public sealed class StateBackupTests : IDisposable
         Assert.True(state.Bytes.AsSpan().SequenceEqual(restored.Bytes));
     }
 
+    [Fact]
+    public async Task A_download_counts_as_a_backup_only_once_it_is_confirmed()
+    {
+        await using GraftNode node = await GraftNode.StartAsync(
+            OptionsOf("old"),
+            static () => new Blob { Bytes = [1] },
+            Cancellation
+        );
+        int counted = 0;
+        node.Runtime.Callbacks.BackedUp += () => counted++;
+        await using CallConnection connection = await CallConnection.OpenAsync(
+            new CallConnectionOptions(),
+            new SocketNetwork(),
+            node.Address,
+            TimeProvider.System,
+            Cancellation
+        );
+
+        CallReply reply;
+        byte[] request = BackupService.EncodeStart(allowStale: false, HangLimit.Duration, willConfirm: true);
+        do
+        {
+            reply = await connection.CallAsync(
+                CallMethod.Backup,
+                GraftNode.DefaultGroup,
+                request,
+                HangLimit.Duration,
+                Cancellation
+            );
+            Assert.Equal(ReplyStatus.Done, reply.Status);
+            request = [];
+        } while (!reply.Body.IsEmpty);
+        int unconfirmed = counted;
+        await new TestTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{node.Address}");
+
+        Assert.Equal((0, 1), (unconfirmed, counted));
+    }
+
     /// <summary>The fixture is a backup of the Counter example, whose snapshot is its total in JSON.</summary>
     [Theory]
     [InlineData("0.3.0", "3")]

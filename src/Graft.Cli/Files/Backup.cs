@@ -39,6 +39,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="name">The database to back up, for a <c>graft run</c> application.</param>
     /// <param name="onCorrupt">If set, an application's corrupt database is kept, and its name is passed here.</param>
+    /// <param name="countsAsBackup">Whether the file becomes the cluster's last backup.</param>
     internal static async Task<Backup> FetchAsync(
         Invocation run,
         Connection connection,
@@ -47,30 +48,37 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         bool isStale,
         CancellationToken cancellation,
         string? name = null,
-        Action<string>? onCorrupt = null
+        Action<string>? onCorrupt = null,
+        bool countsAsBackup = false
     )
     {
         ThrowIfExists(path, replaces);
         ulong index = await IndexAsync(run, connection, isStale, cancellation);
         using var http = new NodeHttp(run, await NodesAsync(run, connection, cancellation));
         string partial = NewFile.PartialOf(path);
+        var confirmation = new BackupConfirmation();
         try
         {
             (string hash, ulong? copied, string? application) = await DownloadAsync(
                 run,
                 http,
                 partial,
-                AddressOf(isStale, name),
+                AddressOf(isStale, name, confirmation),
                 cancellation
             );
             LocalDatabase database = application is not null
                 ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
             SqliteFiles.Place(partial, path, replaces);
+            NodeAddress node = http.Node;
+            if (countsAsBackup)
+            {
+                await confirmation.SendAsync(run, http);
+            }
 
             // A stale read may have been served by a node that is ahead of the one that sent the copy.
             ulong contained = Math.Max(copied ?? 0, isStale ? 0 : index);
-            return new Backup(database with { Path = path }, http.Node, contained, hash)
+            return new Backup(database with { Path = path }, node, contained, hash)
             {
                 IsIndexConfirmed = copied is not null,
                 IsPartial = application == "partial",
@@ -160,14 +168,15 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return read.Applied.Value;
     }
 
-    private static string AddressOf(bool isStale, string? name)
+    private static string AddressOf(bool isStale, string? name, BackupConfirmation confirmation)
     {
         string[] parameters =
         [
             .. isStale ? (string[])["noleader"] : [],
             .. name is null ? (string[])[] : [$"database={Uri.EscapeDataString(name)}"],
+            confirmation.Parameter,
         ];
-        return parameters.Length == 0 ? "db/backup" : $"db/backup?{string.Join('&', parameters)}";
+        return $"db/backup?{string.Join('&', parameters)}";
     }
 
     /// <summary>Downloads a resource into a new file.</summary>

@@ -58,7 +58,8 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
         try
         {
             string file = scratch.PathOf("bundle");
-            string address = $"api/v1/program/backup{(isStale ? "?noleader" : "")}";
+            var confirmation = new BackupConfirmation();
+            string address = $"api/v1/program/backup?{confirmation.Parameter}{(isStale ? "&noleader" : "")}";
             ulong? index = (await Backup.DownloadAsync(run, http, file, address, cancellationToken)).Index;
             await using FileStream bundle = File.OpenRead(file);
             TreeBundle.Verify(bundle);
@@ -70,7 +71,15 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
                 cancellationToken
             );
             TreeFiles.CheckDatabases(TreeBundle.Read(bundle), scratch, run.SqliteLibrary, onCorrupt, cancellationToken);
-            return new TreeBackup(totals, http.Node, index ?? 0);
+            var backup = new TreeBackup(totals, http.Node, index ?? 0);
+
+            // A copy that may contain corrupt databases doesn't count.
+            if (onCorrupt is null)
+            {
+                await confirmation.SendAsync(run, http);
+            }
+
+            return backup;
         }
         catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)
         {

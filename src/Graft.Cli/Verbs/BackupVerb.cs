@@ -74,7 +74,8 @@ internal static class BackupVerb
                 run.Typed.GetValue(force),
                 run.Typed.GetValue(stale),
                 cancellation,
-                run.Typed.GetValue(database)
+                run.Typed.GetValue(database),
+                countsAsBackup: true
             );
             if (run.IsJson)
             {

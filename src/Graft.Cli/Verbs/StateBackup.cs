@@ -73,6 +73,7 @@ internal static class StateBackup
             }
 
             File.Move(partial, path, replaces);
+            await ConfirmAsync(run, node, connection.Client.Cluster);
             await run.Terminal.Out.WriteAsync(Render(run, path, node, backup, Convert.ToHexStringLower(hash)));
             return 0;
         }
@@ -173,11 +174,19 @@ internal static class StateBackup
             OpenAsync(run, node, cluster, cancellation)
         );
         using var bar = TransferBar.OfBytes(run, "receiving", total: null);
-        for (byte[] request = BackupService.EncodeStart(isStale, run.Timeout); ; request = [])
+        byte[] start = BackupService.EncodeStart(isStale, run.Timeout, willConfirm: true);
+        for (byte[] request = start; ; )
         {
             CallReply reply = await CallAsync(node, () =>
                 connection.CallAsync(CallMethod.Backup, GraftNode.DefaultGroup, request, ChunkTimeout, cancellation)
             );
+            if (request == start && IsUnsupported(reply))
+            {
+                request = BackupService.EncodeStart(isStale, run.Timeout);
+                continue;
+            }
+
+            request = [];
             if (reply.Status != ReplyStatus.Done)
             {
                 throw new FailureException(FailureOf(node, reply));
@@ -192,6 +201,36 @@ internal static class StateBackup
             bar.Report(file.Position);
         }
     }
+
+    private static async Task ConfirmAsync(Invocation run, NodeAddress node, ClusterId cluster)
+    {
+        using var timeout = new CancellationTokenSource(run.Timeout, run.Terminal.Time);
+        try
+        {
+            await using CallConnection connection = await OpenAsync(run, node, cluster, timeout.Token);
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Backup,
+                GraftNode.DefaultGroup,
+                BackupService.EncodeConfirmation(),
+                run.Timeout,
+                timeout.Token
+            );
+            if (reply.Status != ReplyStatus.Done && !IsUnsupported(reply))
+            {
+                BackupConfirmation.Warn(run);
+            }
+        }
+        catch (Exception failed) when (failed is IOException or OperationCanceledException)
+        {
+            BackupConfirmation.Warn(run);
+        }
+    }
+
+    // Before 0.4.0, a node has no confirmations, and counts the download itself.
+    private static bool IsUnsupported(CallReply reply) =>
+        reply.Status != ReplyStatus.Done
+        && FailureReply.TryRead(reply.Body.Span, out FailureReply refusal)
+        && refusal.Reason == RejectReason.Malformed;
 
     // Separates network errors from those of the local file, which are IOExceptions too.
     private static async Task<T> CallAsync<T>(NodeAddress node, Func<ValueTask<T>> call)

@@ -38,6 +38,13 @@ internal sealed class FileApi(
     // the response.
     private const int HeadBytes = 16;
 
+    /// <summary>Counts a download as the last backup, now that the client has stored and verified the file.</summary>
+    internal async Task ConfirmBackupAsync(RequestContext exchange)
+    {
+        bool isCounted = vitals.ConfirmBackup(exchange.Parameters.Find("confirm") ?? "");
+        await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["counted"] = isCounted }));
+    }
+
     /// <summary>
     /// Sends a backup of this node's database after a linearizable read barrier. With <c>noleader</c>, skips the
     /// barrier and sends the local state, which may be stale.
@@ -104,7 +111,7 @@ internal sealed class FileApi(
 
         if (isComplete)
         {
-            vitals.RecordBackup();
+            vitals.RecordDownload(parameters.Find("confirm"));
         }
 
         async ValueTask WriteAsync(Stream target)

@@ -7,8 +7,7 @@ namespace Graft.Server;
 /// restarts.
 /// </summary>
 /// <remarks>
-/// Only the client knows whether the backup was kept. Each node knows only its own backups, so query all nodes for the
-/// cluster's latest.
+/// Each node knows only its own backups, so query all nodes for the cluster's latest.
 /// </remarks>
 internal sealed class LastBackupFile
 {

@@ -9,6 +9,7 @@ internal sealed class NodeHealthCollector : IDisposable
 {
     private readonly ClusterView _cluster;
     private readonly LastBackupFile _backups;
+    private readonly UnconfirmedBackups _unconfirmed = new();
     private readonly RecentTimes _commits;
     private readonly RecentTimes _flushes;
     private readonly MemoryHealth _memory;
@@ -37,7 +38,33 @@ internal sealed class NodeHealthCollector : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    internal void RecordBackup()
+    /// <summary>Records that a full backup was sent.</summary>
+    /// <param name="confirmation">The ID with which the client will confirm the backup, or null if it won't.</param>
+    internal void RecordDownload(string? confirmation)
+    {
+        if (confirmation is null)
+        {
+            RecordBackup();
+        }
+        else
+        {
+            _unconfirmed.Add(confirmation);
+        }
+    }
+
+    /// <summary>Counts a backup that the client has stored. Returns false if no such backup was sent.</summary>
+    internal bool ConfirmBackup(string id)
+    {
+        bool isKnown = _unconfirmed.Remove(id);
+        if (isKnown)
+        {
+            RecordBackup();
+        }
+
+        return isKnown;
+    }
+
+    private void RecordBackup()
     {
         _backups.Set(TimeProvider.System.GetUtcNow());
         Volatile.Write(ref _hasChanged, true);

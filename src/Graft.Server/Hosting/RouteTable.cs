@@ -166,6 +166,7 @@ internal static class RouteTable
             {
                 Get = new LogApi(cluster, database).ListAsync,
             },
+            new Route("/api/v1/backups", RequiredPermission.ReadingAll) { Post = files.ConfirmBackupAsync },
             new Route("/api/v1/archive", RequiredPermission.Login)
             {
                 Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,

@@ -15,6 +15,8 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     internal const int DownloadsMax = 8;
 
     private const int StartBytes = 1 + sizeof(uint);
+    private const byte StaleFlag = 1;
+    private const byte ConfirmFlag = 2;
 
     // An abandoned download is closed after one to two of these intervals.
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(30);
@@ -30,10 +32,11 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     internal string RestoredFrom { get; init; } = "";
 
     /// <summary>Encodes the request that starts a download.</summary>
-    internal static byte[] EncodeStart(bool allowStale, TimeSpan readTimeout)
+    /// <remarks>Nodes before 0.4.0 reject the request as malformed if <c>willConfirm</c> is set.</remarks>
+    internal static byte[] EncodeStart(bool allowStale, TimeSpan readTimeout, bool willConfirm = false)
     {
         byte[] body = new byte[StartBytes];
-        body[0] = allowStale ? (byte)1 : (byte)0;
+        body[0] = (byte)((allowStale ? StaleFlag : 0) | (willConfirm ? ConfirmFlag : 0));
         BinaryPrimitives.WriteUInt32LittleEndian(
             body.AsSpan(1),
             (uint)Math.Min(readTimeout.TotalMilliseconds, int.MaxValue)
@@ -41,9 +44,18 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
         return body;
     }
 
+    /// <summary>Encodes the request that confirms that a downloaded backup is stored and verified.</summary>
+    internal static byte[] EncodeConfirmation() => [ConfirmFlag];
+
     /// <returns>The next chunk, or nothing at the end of the backup.</returns>
     internal async ValueTask<ReadOnlyMemory<byte>> ServeAsync(CallRequest request, CancellationToken cancellation)
     {
+        if (request.Body.Span is [ConfirmFlag])
+        {
+            runtime.Callbacks.BackedUp?.Invoke();
+            return default;
+        }
+
         Download download = request.Body.IsEmpty ? Resume(request.Caller) : Start(request.Caller, request.Body.Span);
         byte[] chunk = [];
         try
@@ -53,7 +65,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
             {
                 chunk = download.Chunks.Current.ToArray();
             }
-            else
+            else if (!download.WillBeConfirmed)
             {
                 runtime.Callbacks.BackedUp?.Invoke();
             }
@@ -82,7 +94,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
 
     private Download Start(Hello caller, ReadOnlySpan<byte> body)
     {
-        if (body.Length != StartBytes || body[0] > 1)
+        if (body.Length != StartBytes || body[0] > (StaleFlag | ConfirmFlag))
         {
             throw new RejectedException(
                 RejectReason.Malformed,
@@ -107,7 +119,13 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
         }
 
         TimeSpan readTimeout = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(body[1..]));
-        var download = new Download(new BackupWriter(runtime, allowStale: body[0] == 1, readTimeout), stopping);
+        var download = new Download(
+            new BackupWriter(runtime, allowStale: (body[0] & StaleFlag) != 0, readTimeout),
+            stopping
+        )
+        {
+            WillBeConfirmed = (body[0] & ConfirmFlag) != 0,
+        };
         _ = ExpireAsync(caller, download);
         return download;
     }
@@ -185,6 +203,8 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
         internal CancellationTokenSource Cancellation { get; }
 
         internal IAsyncEnumerator<ReadOnlyMemory<byte>> Chunks { get; }
+
+        internal bool WillBeConfirmed { get; init; }
 
         /// <summary>Whether a request was served since the last idle check.</summary>
         internal bool WasUsed { get; set; }

@@ -44,6 +44,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("POST", "/db/load", "SELECT 1", "....b.a")]
     [InlineData("POST", "/boot", "nothing", "....b.a")]
     [InlineData("GET", "/db/backup", null, "..r.b.a")]
+    [InlineData("POST", "/api/v1/backups", "", "..r.b.a")]
     [InlineData("POST", "/api/v1/sessions", "", "...wbta")]
     [InlineData("POST", "/api/v1/transactions", "", "..rwbta")]
     [InlineData("GET", "/api/v1/outcome?entry=1.1", null, "...wbta")]
