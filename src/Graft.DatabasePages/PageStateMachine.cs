@@ -85,6 +85,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     bool IRepairableStateMachine.IsDamaged => IsDiscarded || _successor is { IsDiscarded: true };
 
+    TrackedFiles? IRepairableStateMachine.Files => _disk?.Tracking();
+
     // Reads the replica first, because a repair sets the two fields in the opposite order.
     private IPageReplica? Visible => _replica is { } replica ? _damaged ?? replica : null;
 
@@ -264,6 +266,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     ValueTask IRepairableStateMachine.BeginRepairAsync()
     {
+        _disk!.Tracking()?.Clear();
         lock (_gate)
         {
             _damaged ??= _replica;

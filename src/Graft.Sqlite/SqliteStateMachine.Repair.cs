@@ -1,9 +1,13 @@
+using Graft.Storage;
+
 namespace Graft.Sqlite;
 
 /// <summary><content>The node's interface for replacing a damaged database.</content></summary>
 public sealed partial class SqliteStateMachine : IRepairableStateMachine
 {
     bool IRepairableStateMachine.IsDamaged => IsDiscarded || _successor is { IsDiscarded: true };
+
+    TrackedFiles? IRepairableStateMachine.Files => _services.FilesIfOpen?.Disk.Tracking();
 
     async ValueTask IRepairableStateMachine.BeginRepairAsync()
     {

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json;
 using Graft.Network;
 
@@ -6,10 +7,16 @@ namespace Graft.Cli;
 /// <summary><c>graft archive snapshot</c>: makes the leader upload a base snapshot now.</summary>
 internal static class ArchiveSnapshot
 {
-    internal static GraftVerb Build(VerbBuilder verbs) =>
-        verbs.With(
+    internal static GraftVerb Build(VerbBuilder verbs)
+    {
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "Stop reporting the older restore points that the archive has lost",
+        };
+        return verbs.With(
             new GraftVerb("snapshot", "Upload a base snapshot to the cluster's archive now")
             {
+                Options = { acceptLoss },
                 Examples = ["graft archive snapshot", "graft archive snapshot -c 10.0.0.1:8080"],
                 Remarks =
                 [
@@ -36,7 +43,7 @@ internal static class ArchiveSnapshot
                 {
                     using HttpResponseMessage response = await http.SendAsync(
                         HttpMethod.Post,
-                        "api/v1/archive/snapshots",
+                        $"api/v1/archive/snapshots{(run.Typed.GetValue(acceptLoss) ? "?accept_loss" : "")}",
                         null,
                         cancellation
                     );
@@ -61,4 +68,5 @@ internal static class ArchiveSnapshot
                 return 0;
             }
         );
+    }
 }

@@ -20,6 +20,8 @@ internal sealed class CertificateFiles
     private byte[][]? _bytes;
     private SslStreamCertificateContext? _own;
     private X509Certificate2Collection? _authorities;
+    private Lazy<CertificateChain>? _chain;
+    private Lazy<CertificateChain>? _firstChain;
     private string _lastError = "";
 
     internal CertificateFiles(TlsOptions options, Action<NetworkEvent>? happened) =>
@@ -44,6 +46,7 @@ internal sealed class CertificateFiles
             try
             {
                 Refresh_NeedsLock();
+                _lastError = "";
             }
             // Catch everything: no problem with a file, such as a missing key, justifies discarding the current
             // certificate.
@@ -89,27 +92,46 @@ internal sealed class CertificateFiles
     }
 
     /// <summary>
-    /// Returns the expiry time of our certificate or of the longest-lived certificate authority, whichever is earlier,
-    /// or null if the files have never been loaded.
+    /// Returns the expiry time of our certificate chain or of the longest-lived certificate authority, whichever is
+    /// earlier, or null if the files have never been loaded.
     /// </summary>
     internal DateTimeOffset? GetExpiry()
     {
         try
         {
-            (SslStreamCertificateContext? own, X509ChainPolicy? _) = Read();
-            X509Certificate2Collection? authorities;
             lock (_gate)
             {
-                authorities = _authorities;
-            }
+                Read();
 
-            // During a CA rotation, the file contains both the old and the new authority.
-            DateTime? last = authorities?.Max(static each => each.NotAfter);
-            return own?.TargetCertificate.NotAfter is { } end && !(last < end) ? end : last;
+                // During a CA rotation, the file contains both the old and the new authority.
+                DateTimeOffset? last = _authorities?.Max(static each => each.NotAfter);
+                return _chain?.Value.Expires is { } end && !(last < end) ? end : last;
+            }
         }
         catch (IOException)
         {
             return null;
+        }
+    }
+
+    /// <inheritdoc cref="ICertificateSource.FindCertificateProblem"/>
+    internal string? FindProblem(string host, DateTimeOffset now)
+    {
+        try
+        {
+            lock (_gate)
+            {
+                Read();
+                string? path = _options.CertificatePath ?? _options.AuthorityPath;
+                return _lastError.Length > 0 ? $"Can't load the certificate {path}: {_lastError}"
+                    : _chain?.Value.FindRegression(_firstChain!.Value, _options.ServerName ?? host, now) is { } problem
+                        ? $"The certificate {path} {problem}."
+                    : null;
+            }
+        }
+        catch (IOException exception)
+        {
+            return exception.Message;
         }
     }
 
@@ -142,7 +164,11 @@ internal sealed class CertificateFiles
         // previous certificate then stays in use.
         string described = own is null ? "" : $": {Describe(own.TargetCertificate)}";
         bool isFirst = _bytes is null;
-        (_bytes, _own, _authorities, _lastError) = (bytes, own, authorities, "");
+        (_bytes, _own, _authorities) = (bytes, own, authorities);
+        _chain = own is null
+            ? null
+            : new(() => new CertificateChain(own, PolicyOf(authorities), _options.RequiresClientCertificate));
+        _firstChain ??= _chain;
         if (!isFirst)
         {
             Notify($"Reloaded the certificate {_options.CertificatePath ?? _options.AuthorityPath}{described}.");

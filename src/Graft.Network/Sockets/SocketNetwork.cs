@@ -10,7 +10,7 @@ namespace Graft.Network;
 /// Continuations originate on the socket poller's threads or on the thread pool, and resume on the awaiting context. A
 /// simulation replaces this class, because it depends on real threads and clocks.
 /// </remarks>
-public sealed class SocketNetwork : INetwork
+public sealed class SocketNetwork : INetwork, ICertificateSource
 {
     private readonly SocketNetworkOptions _options;
     private readonly CertificateFiles? _certificates;
@@ -217,6 +217,11 @@ public sealed class SocketNetwork : INetwork
 
     /// <inheritdoc/>
     public DateTimeOffset? CertificateExpires => _certificates?.GetExpiry();
+
+    bool ICertificateSource.AllowsPlain => _options.Tls is { AllowsPlain: true };
+
+    string? ICertificateSource.FindCertificateProblem(string host, DateTimeOffset now) =>
+        _certificates?.FindProblem(host, now);
 
     public IDisposable? Watch(Action<NetworkEvent> watcher) => _certificates?.Watch(watcher);
 

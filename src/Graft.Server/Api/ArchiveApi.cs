@@ -64,6 +64,11 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         try
         {
             ArchivedBase stored = await archive.SendBaseAsync(exchange.Aborted);
+            if (exchange.Parameters.Has("accept_loss"))
+            {
+                await cluster.Node.NotifyMembersAsync(archive.AcceptLoss(), exchange.Timeout, exchange.Aborted);
+            }
+
             var response = new JsonObject
             {
                 ["place"] = archive.Location,

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
@@ -95,6 +96,12 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <inheritdoc cref="ClusterArchiver.Repairs"/>
     internal long Repairs => Volatile.Read(ref _archiver)?.Repairs ?? 0;
 
+    // Distinguishes the notification of an accepted loss from others. The oldest remaining entry follows.
+    private static ReadOnlySpan<byte> AcceptancePrefix => "accept-loss"u8;
+
+    private HistoryAudit? History =>
+        Archived is { HasFullData: true } group ? Volatile.Read(ref _archiver)?.FindHistory(group) : null;
+
     private ArchivedGroup? Archived
     {
         get
@@ -136,7 +143,13 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <summary>Starts archiving once the node has been created.</summary>
     internal void Begin(GraftNode node)
     {
-        var verified = new VerifiedObjectsFile(_settings.DataDirectory, Location, _keys.Current?.Id ?? 0);
+        var verified = new ArchiveNotesFile(
+            _settings.DataDirectory,
+            "archive-verified",
+            $"{_keys.Current?.Id ?? 0:x16} {Location}"
+        );
+        var promise = new ArchiveNotesFile(_settings.DataDirectory, "archive-history", Location);
+        var probes = new ArchiveNotesFile(_settings.DataDirectory, "archive-objects", Location);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
         var location = new ArchiveLocation(_store, node.Cluster, _keys);
         var options = new ArchiverOptions
@@ -146,6 +159,11 @@ internal sealed class NodeArchive : IAsyncDisposable
             OnRefused = marker.Write,
             LoadChecks = verified.Read,
             SaveChecks = verified.Write,
+            LoadPromise = promise.Read,
+            SavePromise = promise.Write,
+            LoadProbes = probes.Read,
+            SaveProbes = probes.Write,
+            ReadKeys = () => ReadKeyFile(out _) ?? _keys,
         };
         _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
@@ -173,7 +191,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             : Group is { } group ? await group.StatusAsync()
             : null;
         (ArchiveHealth health, RestorableState? point) = (Health, Restorable);
-        return vitals with
+        return WithHistory(vitals) with
         {
             Archive = Location,
             ArchiveTrouble = health.Trouble,
@@ -190,6 +208,23 @@ internal sealed class NodeArchive : IAsyncDisposable
                     ? TimeSpan.FromMilliseconds(1)
                     : point?.Lag,
         };
+    }
+
+    /// <summary>Gives up the lost restore points, and returns the notification for the other members.</summary>
+    internal byte[] AcceptLoss()
+    {
+        byte[] first = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(first, History?.Accept(default).Value ?? 0);
+        return [.. AcceptancePrefix, .. first];
+    }
+
+    /// <summary>Handles another member's notification, if it is from <see cref="AcceptLoss"/>.</summary>
+    internal void OnNotification(ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length == AcceptancePrefix.Length + sizeof(ulong) && payload.StartsWith(AcceptancePrefix))
+        {
+            History?.Accept(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(payload[AcceptancePrefix.Length..])));
+        }
     }
 
     /// <inheritdoc cref="ClusterArchiver.SendBaseAsync"/>
@@ -229,6 +264,29 @@ internal sealed class NodeArchive : IAsyncDisposable
         _store.Dispose();
         _ending.Dispose();
         _inventoryLock.Dispose();
+    }
+
+    private NodeVitals WithHistory(NodeVitals vitals)
+    {
+        bool hasKey = (ReadKeyFile(out string? error) ?? ArchiveKeys.None).Has(_keys.Current?.Id ?? 0);
+        vitals = CredentialFileRules.ArchiveProblem.Set(vitals, error);
+        vitals = ArchiveHistoryRules.FileWithoutKey.Set(vitals, hasKey ? null : _settings.KeyFile);
+        vitals = ArchiveHistoryRules.IsUnchecked.Set(vitals, History is { IsIncomplete: true } ? 1 : null);
+        return ArchiveHistoryRules.Loss.Set(vitals, History?.Loss);
+    }
+
+    private ArchiveKeys? ReadKeyFile(out string? error)
+    {
+        try
+        {
+            error = null;
+            return _settings.ReadKeys();
+        }
+        catch (ArchiveException exception)
+        {
+            error = exception.Message;
+            return null;
+        }
     }
 
     private ArchiveReadBack ReadBackOf(RestorableState? point) =>

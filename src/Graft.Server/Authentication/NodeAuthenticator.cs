@@ -15,7 +15,7 @@ internal sealed class NodeAuthenticator(
     Func<AccountList> accounts,
     TimeProvider time,
     Action<string>? warn = null
-) : IAuditingGuard
+) : IAuditingGuard, IFactSource
 {
     // Clients allow five seconds for the handshake, and must also hash the password in that time.
     private static readonly TimeSpan HandshakeDelayMax = TimeSpan.FromSeconds(2);
@@ -27,6 +27,7 @@ internal sealed class NodeAuthenticator(
     internal static readonly AccountRights All = AccountRights.None with { IsAdministrator = true };
 
     private readonly byte[] _ownKey = RandomNumberGenerator.GetBytes(32);
+    private readonly TokenUsage _tokens = new();
 
     internal LoginThrottle Throttle { get; } = new(time) { Slowed = warn };
 
@@ -86,6 +87,19 @@ internal sealed class NodeAuthenticator(
     internal IReadOnlyList<byte[]> PageKeys => secrets?.PageKeys ?? [_ownKey];
 
     public Credential? Credential => secrets?.Own;
+
+    public NodeVitals AddFacts(NodeVitals vitals)
+    {
+        vitals = CredentialFileRules.SecretProblem.Set(vitals, secrets?.FindProblem());
+        vitals = AccessRules.Authentication.Set(
+            vitals,
+            secrets is null ? AccessRules.NoSecret
+                : secrets.AllowsAnonymous ? AccessRules.Optional
+                : AccessRules.Required
+        );
+        AccountToken? token = _tokens.FindFirstToExpire(accounts(), time.GetUtcNow());
+        return AccessRules.TokenExpires.Set(AccessRules.TokenId.Set(vitals, token?.Id), token?.Expires);
+    }
 
     public bool Asks(Login login)
     {
@@ -292,7 +306,13 @@ internal sealed class NodeAuthenticator(
     internal Verifier? Find(LoginKind kind, string name)
     {
         EnsureAccountsLoaded(kind);
-        return Lookup(kind, name);
+        Verifier? found = Lookup(kind, name);
+        if (found is null && kind == LoginKind.Token && accounts().Tokens.GetValueOrDefault(name) is { } expired)
+        {
+            _tokens.Record(expired, time.GetUtcNow());
+        }
+
+        return found;
     }
 
     /// <summary>
@@ -328,8 +348,13 @@ internal sealed class NodeAuthenticator(
         }
 
         AccountList list = accounts();
-        string name =
-            login.Kind == LoginKind.Token ? list.Tokens.GetValueOrDefault(login.Name)?.User ?? "" : login.Name;
+        string name = login.Kind == LoginKind.Token ? "" : login.Name;
+        if (login.Kind == LoginKind.Token && list.Tokens.GetValueOrDefault(login.Name) is { } token)
+        {
+            name = token.User;
+            _tokens.Record(token, time.GetUtcNow());
+        }
+
         return login.Kind == LoginKind.Secret ? new Caller("the operator", All, login, provedBy)
             : list.Accounts.GetValueOrDefault(name) is { } account ? new Caller(name, account.Rights, login, provedBy)
             : null;

@@ -68,6 +68,16 @@ internal sealed class SecretFile
     /// <summary>Returns the verifier of the secret with this id, or null if there is none.</summary>
     internal Verifier? Find(string id) => Read().Accepted.GetValueOrDefault(id);
 
+    /// <summary>Reloads the file now. Returns why it can't be loaded, or null if it can.</summary>
+    internal string? FindProblem()
+    {
+        lock (_gate)
+        {
+            Read(allowsCached: false);
+            return _lastError.Length > 0 ? $"Can't load the cluster secret from {_path}: {_lastError}" : null;
+        }
+    }
+
     private static Content Parse(byte[] bytes)
     {
         string[] lines = SecretBytes
@@ -100,11 +110,11 @@ internal sealed class SecretFile
         );
     }
 
-    private Content Read()
+    private Content Read(bool allowsCached = true)
     {
         lock (_gate)
         {
-            if (_time.GetElapsedTime(_readAt) < Freshness)
+            if (allowsCached && _time.GetElapsedTime(_readAt) < Freshness)
             {
                 return _content;
             }
@@ -116,12 +126,14 @@ internal sealed class SecretFile
                 if (!bytes.AsSpan().SequenceEqual(_bytes))
                 {
                     _content = Parse(bytes);
-                    (_bytes, _lastError) = (bytes, "");
+                    _bytes = bytes;
                     _log?.Invoke(
                         $"Reloaded the cluster secrets from {_path}: {_content.Accepted.Count} "
                             + $"accepted{(_content.LetsAnybodyIn ? ", and anonymous access is allowed" : "")}."
                     );
                 }
+
+                _lastError = "";
             }
             catch (Exception exception)
                 when (exception is IOException or UnauthorizedAccessException or FormatException or ArgumentException)

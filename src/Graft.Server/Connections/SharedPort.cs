@@ -12,7 +12,7 @@ namespace Graft.Server;
 /// native protocol's preamble go to the node.
 /// </summary>
 /// <remarks>Outgoing connections use ordinary sockets.</remarks>
-internal sealed class SharedPort : INetwork
+internal sealed class SharedPort : INetwork, ICertificateSource
 {
     // RFC 8446, section 5.1.
     private const byte TlsHandshake = 22;
@@ -43,6 +43,11 @@ internal sealed class SharedPort : INetwork
     }
 
     public DateTimeOffset? CertificateExpires => _sockets.CertificateExpires;
+
+    public bool AllowsPlain => ((ICertificateSource)_sockets).AllowsPlain;
+
+    public string? FindCertificateProblem(string host, DateTimeOffset now) =>
+        ((ICertificateSource)_sockets).FindCertificateProblem(host, now);
 
     public IDisposable? Watch(Action<NetworkEvent> watcher) => _sockets.Watch(watcher);
 

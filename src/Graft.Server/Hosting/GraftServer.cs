@@ -301,6 +301,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         var nodeSeams = new NodeSeams
         {
             Disk = seams.Disk ?? new FileDisk(_options.DataDirectory!),
+            MeasureDisk = seams.Parts.MeasureDisk,
             Time = SuspendAwareTime.Instance,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Network = port,
@@ -311,7 +312,11 @@ public sealed partial class GraftServer : IAsyncDisposable
                 seams.Parts.Vitals(
                     Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()
                 ),
-            Told = revokedSessions.Take,
+            Told = message =>
+            {
+                revokedSessions.Take(message);
+                _archive?.OnNotification(message.Span);
+            },
             ManagesGroups = true,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };

@@ -27,4 +27,7 @@ internal sealed record ServerParts
 
     /// <summary>The meter factory of the web server. Set by the server.</summary>
     internal IMeterFactory? WebMeters { get; init; }
+
+    /// <summary>Replaces the measurement of the data disk in tests.</summary>
+    internal Func<Storage.DiskCapacity>? MeasureDisk { get; init; }
 }

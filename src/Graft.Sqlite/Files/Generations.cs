@@ -57,6 +57,7 @@ internal sealed class Generations
             }
         }
 
+        TrackCurrent();
         ReplicatesEffects = HasState && names.Contains(NameOf(_current) + MarkerSuffix, StringComparer.Ordinal);
         bool hasOlder = ReplicatesEffects && names.Contains(NameOf(_current - 1), StringComparer.Ordinal);
         _replaced = hasOlder ? _current - 1 : 0;
@@ -155,6 +156,9 @@ internal sealed class Generations
 
     /// <summary>Starts the first generation.</summary>
     internal void BeginFirst() => _current = Math.Max(_current, 1);
+
+    /// <summary>Starts to watch for the deletion or replacement of the current state's file.</summary>
+    internal void TrackCurrent() => _disk.Tracking()?.Add(NameOf(_current), FileUse.State);
 
     /// <summary>Fsyncs the directory, which makes a new generation's name durable.</summary>
     internal void FlushNames() => _disk.FlushDirectory(string.Empty);
@@ -327,6 +331,7 @@ internal sealed class Generations
         _disk.Rename(IncomingName, NameOf(_current + 1));
         _disk.FlushDirectory(string.Empty);
         Volatile.Write(ref _current, _current + 1);
+        TrackCurrent();
         return before;
     }
 
@@ -355,6 +360,7 @@ internal sealed class Generations
     /// <param name="isRetry">Whether the state is a failed rebuild, which must not displace the original.</param>
     internal void StartOver(bool tracksRebuild, bool isRetry)
     {
+        _disk.Tracking()?.Clear();
         if (isRetry)
         {
             DeleteReplaced();

@@ -82,6 +82,7 @@ internal sealed class StatementReplica : IReplica
         }
 
         Files.FlushNames();
+        Files.TrackCurrent();
         if (isNew)
         {
             return [];

@@ -42,6 +42,9 @@ internal sealed class DiskGovernor(
 
     internal WriteAheadLog Log => log;
 
+    /// <summary>Other work for the periodic check of the disk.</summary>
+    internal Action? Checking { private get; init; }
+
     internal DiskLedger Ledger { get; } = new();
 
     internal Func<DiskCapacity>? MeasureNow => measure;
@@ -175,6 +178,7 @@ internal sealed class DiskGovernor(
 
     private void Check()
     {
+        Checking?.Invoke();
         long free = Measure(deadlines.Now).FreeBytes;
         if (Math.Abs(free - _freeAtWake) >= log.SegmentBytes)
         {

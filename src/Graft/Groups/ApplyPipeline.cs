@@ -109,6 +109,9 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="IDiskStateMachine.HaltsOlderReleases"/>
     internal bool HaltsOlderReleases(ReadOnlyMemory<byte> command) => _applier.HaltsOlderReleases(command);
 
+    /// <summary>The state machine, if it keeps its state on disk. Thread-safe.</summary>
+    internal IDiskStateMachine? OnDisk => _applier.OnDisk;
+
     /// <inheritdoc cref="IExecutingStateMachine.WhyNotSwitch"/>
     internal string? WhyNotSwitch =>
         _applier.Executing is { } machine

@@ -10,6 +10,9 @@ namespace Graft;
 /// </summary>
 internal sealed partial class GroupActor : IApplierHost
 {
+    /// <inheritdoc cref="ApplyPipeline.OnDisk"/>
+    internal IDiskStateMachine? OnDisk => _apply.OnDisk;
+
     void IApplierHost.Applied(ApplyWork work) => _inbox.Report(work);
 
     void IApplierHost.ApplyHalted(ApplyHaltedException reason) =>

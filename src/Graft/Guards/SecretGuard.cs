@@ -8,8 +8,10 @@ namespace Graft;
 /// therefore takes three rolling restarts: append the new secret, move the new secret to the top, then remove the old
 /// one.
 /// </remarks>
-internal sealed class SecretGuard : INodeGuard
+internal sealed class SecretGuard : INodeGuard, IFactSource
 {
+    // Null for a pipe, which can be read only once.
+    private readonly string? _path;
     private readonly Dictionary<string, Verifier> _accepted;
     private readonly Verifier _dummyVerifier = Verifier.OfSecret(Credential.NewToken().Text);
 
@@ -21,10 +23,14 @@ internal sealed class SecretGuard : INodeGuard
     {
         try
         {
+            using FileStream file = File.OpenRead(path);
+            using var bytes = new MemoryStream();
+            file.CopyTo(bytes);
+            _path = file.CanSeek ? path : null;
             string[] secrets =
             [
                 .. SecretBytes
-                    .Read(File.ReadAllBytes(path))
+                    .Read(bytes.ToArray())
                     .Split('\n', '\r')
                     .Select(static line => line.Trim())
                     .Where(static line => line.Length > 0 && !line.StartsWith('#')),
@@ -53,6 +59,22 @@ internal sealed class SecretGuard : INodeGuard
     }
 
     public Credential Credential { get; }
+
+    public NodeVitals AddFacts(NodeVitals vitals)
+    {
+        try
+        {
+            // The other nodes accept this node's secrets, so they are assumed to have the same ones.
+            SecretGuard next = _path is null ? this : new SecretGuard(_path);
+            bool isCompatible =
+                _accepted.ContainsKey(next.Credential.Name) && next._accepted.ContainsKey(Credential.Name);
+            return CredentialFileRules.ReplacedSecret.Set(vitals, isCompatible ? null : _path);
+        }
+        catch (ArgumentException exception)
+        {
+            return CredentialFileRules.SecretProblem.Set(vitals, exception.Message);
+        }
+    }
 
     public bool Asks(Login login) => true;
 

@@ -9,7 +9,7 @@ internal static class CertificateRules
     internal static readonly ConditionKind Certificate = new(
         "certificate",
         HealthQuestion.Access,
-        "A node's certificate or its CA certificate has expired. Warns 30 days ahead.",
+        "A certificate in a node's chain, up to the root, has expired. Warns 30 days ahead.",
         "[Replace the certificate files](security.md). No restart is needed."
     );
 

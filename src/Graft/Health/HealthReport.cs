@@ -19,9 +19,13 @@ internal sealed class HealthReport
         VersionRules.Rules,
         ConfigurationRules.Rules,
         MachineRules.Rules,
+        FileRules.Rules,
         ArchiveRules.Rules,
+        ArchiveHistoryRules.Rules,
         ApplicationRules.Rules,
         CertificateRules.Rules,
+        CredentialFileRules.Rules,
+        AccessRules.Rules,
         BackupRules.Rules,
     ];
 

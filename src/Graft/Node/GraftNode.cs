@@ -76,11 +76,13 @@ public sealed partial class GraftNode : IAsyncDisposable
         Members = new ClusterMembership(runtime, network.Endpoint, _leaderRequests, options.DependentGroup, stopping);
         _leaderRequests.ChangeAllGroups = Members.ServeAsync;
         _priorities = new LeaderPriorities(runtime, network.Endpoint, options);
+        var files = new FileFacts(runtime, options, seams);
         _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,
-            Supplement = vitals => _maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals))),
+            Supplement = vitals =>
+                files.AddFacts(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var predecessors = new Predecessors(runtime, seams.Disk, options);

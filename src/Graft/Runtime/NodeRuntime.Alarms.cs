@@ -1,3 +1,4 @@
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -5,6 +6,10 @@ namespace Graft;
 /// <content>Reports storage failures to the groups, and alarms to the application.</content>
 internal sealed partial class NodeRuntime
 {
+    /// <inheritdoc cref="FileWatch.Check"/>
+    internal NodeVitals CheckFiles(NodeVitals vitals) =>
+        _seams.Disk.Tracking() is { } files ? new FileWatch(this, _log, files).Check(vitals) : vitals;
+
     // All groups share the log. Each group makes a final attempt to transfer leadership.
     public void ReportStorage(StorageFailedException failure)
     {

@@ -263,8 +263,11 @@ internal sealed partial class NodeRuntime : INodeFailure
             ? (time, _seams.Time)
             : null;
         var lane = new BackgroundIoQueue(Scheduler, this, "graft-disk") { Latency = pace };
-        Func<DiskCapacity>? measure = _seams.Disk is FileDisk real ? real.Measure : _seams.MeasureDisk;
-        var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups);
+        Func<DiskCapacity>? measure = _seams.MeasureDisk ?? (_seams.Disk is FileDisk real ? real.Measure : null);
+        var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups)
+        {
+            Checking = () => CheckFiles(new NodeVitals()),
+        };
         governor.ScheduleCheck();
         _services = new GroupServices
         {

@@ -1,3 +1,5 @@
+using Graft.Storage;
+
 namespace Graft;
 
 /// <summary>
@@ -8,6 +10,9 @@ internal interface IRepairableStateMachine : IDiskStateMachine
 {
     /// <summary>Whether the state was discarded after corruption or a failed fsync.</summary>
     bool IsDamaged { get; }
+
+    /// <summary>The state's files, or null if they aren't open or aren't on a real disk. Thread-safe.</summary>
+    TrackedFiles? Files { get; }
 
     /// <summary>
     /// Sets the state's files aside and opens an empty state. Until <see cref="EndRepair"/>, readers that bypass the

@@ -1,0 +1,47 @@
+using Graft.Consensus;
+
+namespace Graft.Server;
+
+/// <summary>A file in the data directory that preserves what this node has learned about a group's archive.</summary>
+/// <param name="directory">The data directory, or null for an in-memory node.</param>
+/// <param name="name">The start of the file's name.</param>
+/// <param name="scope">The first line. A file with another one, such as another archive's, counts as empty.</param>
+internal sealed class ArchiveNotesFile(string? directory, string name, string scope)
+{
+    internal IReadOnlyList<string> Read(GroupId group)
+    {
+        try
+        {
+            return
+                PathOf(group) is { } path
+                && File.Exists(path)
+                && File.ReadAllLines(path) is [var header, .. var rest]
+                && header == scope
+                ? rest
+                : [];
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    internal void Write(GroupId group, IReadOnlyList<string> lines)
+    {
+        try
+        {
+            if (PathOf(group) is { } path)
+            {
+                // A full disk must not destroy the previous contents.
+                File.WriteAllLines($"{path}.new", lines.Prepend(scope));
+                File.Move($"{path}.new", path, overwrite: true);
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // After a restart, the node learns what it can from the archive itself.
+        }
+    }
+
+    private string? PathOf(GroupId group) => directory is null ? null : Path.Combine(directory, $"{name}-{group}");
+}

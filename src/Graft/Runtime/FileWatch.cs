@@ -1,0 +1,60 @@
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Storage;
+
+namespace Graft;
+
+/// <summary>Responds when another process deletes or replaces the node's files. Thread-safe.</summary>
+/// <remarks>
+/// Without its log, the node can't recover what it acknowledges, so it fails. It replaces a lost snapshot from the
+/// running state. Lost state files are only reported, because a restart rebuilds them from the snapshot and the log.
+/// </remarks>
+internal sealed class FileWatch(NodeRuntime runtime, WriteAheadLog log, TrackedFiles files)
+{
+    /// <summary>Checks the files now, and adds the findings to a health report.</summary>
+    internal NodeVitals Check(NodeVitals vitals)
+    {
+        try
+        {
+            if (log.FindLoss() is { } loss)
+            {
+                runtime.ReportStorage(loss);
+            }
+            else
+            {
+                vitals = FileRules.LostLock.Set(vitals, files.FindChange(FileUse.Lock));
+                vitals = FileRules.LostState.Set(vitals, FindLostState());
+                vitals = FileRules.LostSnapshot.Set(vitals, ReplaceLostSnapshots());
+            }
+        }
+        catch (DiskException failure)
+        {
+            vitals = FileRules.LostLog.SetUnknown(vitals, failure.Message);
+        }
+
+        return runtime.Failed is { IsCompletedSuccessfully: true, Result: StorageFailedException failed }
+            ? FileRules.LostLog.Set(vitals, failed.Message)
+            : vitals;
+    }
+
+    private string? FindLostState() =>
+        runtime
+            .AllGroups()
+            .Select(static group => (group.OnDisk as IRepairableStateMachine)?.Files?.FindChange(FileUse.State))
+            .FirstOrDefault(static change => change is not null);
+
+    private string? ReplaceLostSnapshots()
+    {
+        string? first = null;
+        foreach ((GroupId id, string change) in runtime.Snapshots.FindLost())
+        {
+            if (runtime.Find(id) is { } group)
+            {
+                first ??= change;
+                group.SnapshotBroken();
+            }
+        }
+
+        return first;
+    }
+}
