@@ -1,0 +1,236 @@
+using System.Security.Cryptography.X509Certificates;
+using Graft.Network;
+using Graft.Server;
+using Graft.Storage;
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Real servers in this process, with real files that a test can break. Commands go to node 0.</summary>
+internal sealed class FaultCluster : IAsyncDisposable
+{
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("graft-faults-");
+    private readonly GraftServer?[] _servers = new GraftServer?[3];
+    private readonly long[] _freeBytes = [1L << 40, 1L << 40, 1L << 40];
+    private readonly List<string> _flags = [];
+    private Action<ServerOptions> _configure = static _ => { };
+    private string? _authorities;
+
+    internal int Size { get; private set; }
+
+    /// <summary>The timeout of commands, which <see cref="UntilAsync"/> extends on a slow machine.</summary>
+    internal TimeSpan Timeout { get; private set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The last command and its output.</summary>
+    internal string Transcript { get; private set; } = "";
+
+    /// <summary>A token that never expires, if the cluster has a secret.</summary>
+    internal string? Token { get; private set; }
+
+    internal GraftServer this[int node] => _servers[node]!;
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(0, Size).Select(StopAsync));
+        _root.Delete(recursive: true);
+    }
+
+    internal string PathOf(string name) => Path.Join(_root.FullName, name);
+
+    internal string Read(string name) => File.ReadAllText(PathOf(name));
+
+    internal string Write(string name, string text)
+    {
+        File.WriteAllText(PathOf(name), text);
+        return PathOf(name);
+    }
+
+    internal string[] Find(string directory, string pattern) =>
+        [.. Directory.GetFiles(PathOf(directory), pattern, SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+
+    internal void FillDisk(int node) => Volatile.Write(ref _freeBytes[node], 0);
+
+    /// <summary>Starts the nodes, and creates the table <c>t</c>.</summary>
+    internal async Task FormAsync(int size)
+    {
+        while (Size < size)
+        {
+            await StartAsync(Size++);
+        }
+
+        await SucceedAsync("command", "CREATE TABLE IF NOT EXISTS t(a)");
+    }
+
+    internal async Task FormWithSecretAsync()
+    {
+        string secret = Credential.NewToken().Text;
+        string path = Write("secret", secret);
+        _flags.AddRange("--secret-file", Write("client-secret", secret));
+        _configure += options => options.SecretFile = path;
+        await FormAsync(1);
+        await new TestTerminal().ExpectAsync(0, ["user", "add", "app", "admin", "--no-password", .. Connection()]);
+        Token = (await SucceedAsync("token", "create", "app", "--expires", "never")).Trim();
+    }
+
+    /// <summary>Uses a chain of three certificates. The CA file also has a longer-lived, unrelated root.</summary>
+    internal Task FormWithTlsAsync(
+        int leafDays = 400,
+        int middleDays = 400,
+        int rootDays = 400,
+        bool allowsPlain = false
+    )
+    {
+        var root = TestAuthority.Create("root", rootDays);
+        var middle = TestAuthority.Create("middle", middleDays, root);
+        var leaf = TestAuthority.Create("127.0.0.1", leafDays, middle);
+        _authorities = root.Certificate + TestAuthority.Create("next", 900).Certificate;
+        var tls = new TlsOptions
+        {
+            CertificatePath = Write("node.pem", leaf.Certificate + middle.Certificate),
+            KeyPath = Write("key.pem", leaf.Key),
+            AuthorityPath = Write("ca.pem", _authorities),
+            AllowsPlain = allowsPlain,
+        };
+        _flags.AddRange("--ca", Write("client-ca.pem", _authorities));
+        _configure += options => options.Tls = tls;
+        return FormAsync(1);
+    }
+
+    /// <summary>Creates an encrypted archive with two base snapshots. The log can't replace the older one.</summary>
+    internal async Task FormWithArchiveAsync()
+    {
+        await FormWithSnapshotAsync();
+        string key = Write("archive-key", new string('a', 64));
+        string archive = Directory.CreateDirectory(PathOf("archive")).FullName;
+        _configure += options => (options.Archive, options.ArchiveKeyFile) = (archive, key);
+        await RestartAsync(0);
+        await SucceedAsync("archive", "snapshot");
+        await SucceedAsync("command", "INSERT INTO t VALUES (1)");
+        Write("first-write", $"{this[0].Node.Group().Applied.Value}");
+        await SucceedAsync("archive", "snapshot");
+        await UntilAsync(() => Experiment.RestoreArchive.Try(this));
+
+        // A node verifies the archive at startup, and notes how far back it reaches.
+        await RestartAsync(0);
+        await SucceedAsync("status", "--check");
+    }
+
+    /// <summary>Starts a node whose log is compacted, so that a restart needs the snapshot.</summary>
+    internal async Task FormWithSnapshotAsync()
+    {
+        await FormAsync(1);
+        await this[0].Node.Group().TakeSnapshotAsync();
+        await SucceedAsync("command", "INSERT INTO t VALUES (0)");
+    }
+
+    internal async Task StartAsync(int node)
+    {
+        var options = new ServerOptions
+        {
+            DataDirectory = PathOf($"n{node}"),
+            Name = $"n{node}",
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = node == 0,
+            Replication = ServerReplication.Mode,
+            ConfigureNode = static options =>
+                (options.SegmentBytes, options.LogCacheBytes, options.TrailingEntries) = (5 << 20, 9 << 20, 0),
+        };
+        if (node > 0)
+        {
+            options.Join.Add(this[0].Address);
+        }
+
+        _configure(options);
+        var parts = new ServerParts
+        {
+            MeasureDisk = () => new DiskCapacity(Volatile.Read(ref _freeBytes[node]), 2L << 40),
+        };
+        _servers[node] = await GraftServer.StartAsync(options, parts, Cancellation);
+    }
+
+    internal async Task StopAsync(int node)
+    {
+        if (Interlocked.Exchange(ref _servers[node], null) is { } server)
+        {
+            await server.DisposeAsync();
+        }
+    }
+
+    internal async Task RestartAsync(int node)
+    {
+        await StopAsync(node);
+        await StartAsync(node);
+    }
+
+    /// <summary>Repeats an attempt until it succeeds, with a growing timeout.</summary>
+    internal async Task UntilAsync(Func<Task<bool>> attempt)
+    {
+        TimeSpan initial = Timeout;
+        long began = TimeProvider.System.GetTimestamp();
+        await Poll.UntilAsync(
+            () =>
+            {
+                Timeout = initial + (TimeProvider.System.GetElapsedTime(began) / 8);
+                return attempt();
+            },
+            () => Transcript
+        );
+        Timeout = initial;
+    }
+
+    /// <summary>Repeats a command until it succeeds, and returns its output.</summary>
+    internal async Task<string> SucceedAsync(params string[] command)
+    {
+        (int Code, string Output) result = (0, "");
+        await UntilAsync(async () => (result = await RunAsync(command)).Code == 0);
+        return result.Output;
+    }
+
+    internal async Task<(int Code, string Output)> RunAsync(params string[] command)
+    {
+        var terminal = new TestTerminal { Variables = { ["GRAFT_TIMEOUT"] = $"{(long)Timeout.TotalMilliseconds}ms" } };
+        int code = await terminal.RunAsync([.. command, .. Connection()]);
+        Transcript = $"graft {string.Join(' ', command)}: {code}\n{terminal.Out}{terminal.Error}";
+        return (code, terminal.Out);
+    }
+
+    /// <summary>Sends a GET request on a new connection. Returns null unless the status is 200.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="token">The bearer token, or null.</param>
+    /// <param name="daysLater">When to validate the certificate, or null to connect without TLS.</param>
+    /// <param name="node">The node.</param>
+    internal async Task<string?> GetAsync(string path, string? token, int? daysLater = 0, int node = 0)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            VerificationTime = TimeProvider.System.GetUtcNow().AddDays(daysLater ?? 0).LocalDateTime,
+        };
+        policy.CustomTrustStore.ImportFromPem(_authorities);
+        using var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions = { CertificateChainPolicy = policy, AllowTlsResume = false },
+        };
+        using var http = new HttpClient(handler) { Timeout = HangLimit.Duration };
+        http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
+        string scheme = _authorities is null || daysLater is null ? "http" : "https";
+        try
+        {
+            return Transcript = await http.GetStringAsync(
+                new Uri($"{scheme}://{this[node].Address}{path}"),
+                Cancellation
+            );
+        }
+        catch (HttpRequestException failure)
+        {
+            Transcript = $"GET {path}: {failure}";
+            return null;
+        }
+    }
+
+    private string[] Connection() => ["-c", $"{this[0].Address}", .. _flags];
+}

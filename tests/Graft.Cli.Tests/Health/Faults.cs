@@ -1,0 +1,224 @@
+using static Graft.Cli.Tests.Experiment;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>The table of <see cref="HealthPredictionTests"/>.</summary>
+internal static class Faults
+{
+    private static readonly string OldKey = new('a', 64);
+    private static readonly string NewKey = new('b', 64);
+
+    private static readonly Func<FaultCluster, Task> One = static cluster => cluster.FormAsync(1);
+    private static readonly Func<FaultCluster, Task> Three = static cluster => cluster.FormAsync(3);
+    private static readonly Func<FaultCluster, Task> Compacted = static cluster => cluster.FormWithSnapshotAsync();
+    private static readonly Func<FaultCluster, Task> Tls = static cluster => cluster.FormWithTlsAsync();
+    private static readonly Func<FaultCluster, Task> Secret = static cluster => cluster.FormWithSecretAsync();
+    private static readonly Func<FaultCluster, Task> Archived = static cluster => cluster.FormWithArchiveAsync();
+    private static readonly Func<FaultCluster, Task> Nothing = static _ => Task.CompletedTask;
+
+    internal static readonly Dictionary<string, Fault> All = new(StringComparer.Ordinal)
+    {
+        ["none"] = new(Three, Nothing, "", Restart(1), Works: true),
+        ["one voter stopped"] = new(Three, static c => c.StopAsync(2), "down failing", Write, true),
+        ["two voters stopped"] = new(
+            Three,
+            static c => Task.WhenAll(c.StopAsync(1), c.StopAsync(2)),
+            "no-quorum failing",
+            Write,
+            false
+        ),
+        ["the only disk full"] = new(One, FillDisks(0), "unwritable failing", Write, false),
+        ["one of three disks full"] = new(Three, FillDisks(2), "disk failing", Write, true),
+        ["all three disks full"] = new(Three, FillDisks(0, 1, 2), "unwritable failing", Write, false),
+        ["data directory deleted"] = new(Three, Remove("n2"), "down failing", Restart(1), false),
+        ["identity deleted"] = new(Three, Remove("n2/identity"), "down failing", Write, true),
+        ["two logs deleted"] = new(Three, Remove("n1/log", "n2/log"), "no-quorum failing", Write, false),
+        ["database deleted"] = new(Compacted, Remove("n0/sqlite"), "state-files failing", Restart(0), true),
+        ["lock deleted"] = new(One, Remove("n0/lock"), "state-files warning", Restart(0), true),
+        ["snapshots deleted"] = new(Compacted, Remove("n0/snapshots"), "", Restart(0), true),
+        ["snapshot lost for good"] = new(Compacted, BlockSnapshotsAsync, "data-files failing", Restart(0), false),
+        ["certificate without its key"] = new(
+            Tls,
+            Put("node.pem", TestAuthority.Create("127.0.0.1", 400).Certificate),
+            "certificate-file failing",
+            Restart(0),
+            false
+        ),
+        ["private key deleted"] = new(Tls, Remove("key.pem"), "certificate-file failing", Restart(0), false),
+        ["CA file emptied"] = new(Tls, Put("ca.pem", ""), "certificate-file failing", Restart(0), false),
+        ["private key put back"] = new(Tls, RemoveBriefly("key.pem"), "", ConnectNextWeek, true),
+        ["certificate expires"] = new(
+            static c => c.FormWithTlsAsync(leafDays: 1),
+            Nothing,
+            "certificate warning",
+            ConnectNextWeek,
+            false
+        ),
+        ["intermediate expires"] = new(
+            static c => c.FormWithTlsAsync(middleDays: 1),
+            Nothing,
+            "certificate warning",
+            ConnectNextWeek,
+            false
+        ),
+        ["root expires"] = new(
+            static c => c.FormWithTlsAsync(rootDays: 1),
+            Nothing,
+            "certificate warning",
+            ConnectNextWeek,
+            false
+        ),
+        ["plaintext allowed"] = new(
+            static c => c.FormWithTlsAsync(allowsPlain: true),
+            Nothing,
+            "plaintext warning",
+            RejectPlaintext,
+            false
+        ),
+        ["secret deleted"] = new(Secret, Remove("secret"), "secret-file failing", Restart(0), false),
+        ["secret truncated"] = new(Secret, Put("secret", "short"), "secret-file failing", Restart(0), false),
+        ["secret put back"] = new(Secret, RemoveBriefly("secret"), "", RejectAnonymous, true),
+        ["anonymous access left on"] = new(
+            Secret,
+            static c => File.AppendAllTextAsync(c.PathOf("secret"), "\n*", TestContext.Current.CancellationToken),
+            "authentication warning",
+            RejectAnonymous,
+            false
+        ),
+        ["token expired"] = new(Secret, ExpireTokenAsync, "token warning", UseToken, false),
+        ["backup failed"] = new(
+            One,
+            static c => c.RunAsync("backup", c.PathOf("backups/copy.db")),
+            "backup warning",
+            RestoreBackup,
+            false
+        ),
+        ["dump instead of a backup"] = new(
+            One,
+            static c => c.SucceedAsync("dump"),
+            "backup warning",
+            RestoreBackup,
+            false
+        ),
+        ["none, and a backup"] = new(One, BackUpAsync, "", RestoreBackup, true),
+        ["archive key deleted"] = new(Archived, Remove("archive-key"), "archive-key-file failing", Restart(0), false),
+        ["archive key overwritten"] = new(
+            Archived,
+            Put("archive-key", NewKey),
+            "archive-key failing",
+            RestoreArchive,
+            false
+        ),
+        ["archive key replaced"] = new(
+            Archived,
+            RestartWithKeys(NewKey),
+            "archive-history failing",
+            RestoreArchive,
+            false
+        ),
+        ["archive key rotated"] = new(Archived, RestartWithKeys($"{NewKey}\n{OldKey}"), "", RestoreArchive, true),
+        ["archive history deleted"] = new(
+            Archived,
+            DeleteHistoryAsync,
+            "archive-history failing",
+            RestoreArchive,
+            false
+        ),
+        ["archive loss accepted"] = new(Archived, AcceptLossAsync, "", Write, true),
+    };
+
+    /// <summary>Whether a fault needs several nodes, whose elections and timeouts take seconds.</summary>
+    internal static bool IsSlow(string name) => All[name].Form == Three;
+
+    private static Func<FaultCluster, Task> Put(string name, string text) =>
+        cluster => File.WriteAllTextAsync(cluster.PathOf(name), text, TestContext.Current.CancellationToken);
+
+    private static Func<FaultCluster, Task> FillDisks(params int[] nodes) =>
+        cluster =>
+        {
+            Array.ForEach(nodes, cluster.FillDisk);
+            return Task.CompletedTask;
+        };
+
+    // A rename is atomic, whereas a recursive deletion would race with the node's creation of files.
+    private static Func<FaultCluster, Task> Remove(params string[] names) =>
+        cluster =>
+        {
+            Array.ForEach(names, name =>
+                Directory.Move(cluster.PathOf(name), cluster.PathOf(Path.GetRandomFileName()))
+            );
+            return Task.CompletedTask;
+        };
+
+    private static Func<FaultCluster, Task> RemoveBriefly(string name) =>
+        async cluster =>
+        {
+            File.Move(cluster.PathOf(name), cluster.PathOf("aside"));
+            await cluster.UntilAsync(async () => (await cluster.RunAsync("status", "--check")).Code == 8);
+            File.Move(cluster.PathOf("aside"), cluster.PathOf(name));
+        };
+
+    private static Func<FaultCluster, Task> RestartWithKeys(string keys) =>
+        cluster =>
+        {
+            cluster.Write("archive-key", keys);
+            return cluster.RestartAsync(0);
+        };
+
+    // A file takes the directory's place, so the node can't write another snapshot. The node may be faster.
+    private static Task BlockSnapshotsAsync(FaultCluster cluster) =>
+        cluster.UntilAsync(async () =>
+        {
+            await Remove("n0/snapshots")(cluster);
+            try
+            {
+                cluster.Write("n0/snapshots", "");
+                return true;
+            }
+            catch (UnauthorizedAccessException)
+            {
+                return false;
+            }
+        });
+
+    private static async Task ExpireTokenAsync(FaultCluster cluster)
+    {
+        string token = (await cluster.SucceedAsync("token", "create", "app", "--expires", "1s")).Trim();
+        cluster.Write("token", token);
+        await cluster.UntilAsync(async () =>
+            await cluster.GetAsync("/api/v1/cluster", token) is null
+            && cluster.Transcript.Contains(": 401", StringComparison.Ordinal)
+        );
+    }
+
+    private static async Task BackUpAsync(FaultCluster cluster)
+    {
+        Directory.CreateDirectory(cluster.PathOf("backups"));
+        await new TestTerminal().ExpectAsync(
+            0,
+            "backup",
+            cluster.PathOf("backups/copy.db"),
+            "-c",
+            $"{cluster[0].Address}"
+        );
+    }
+
+    private static async Task DeleteHistoryAsync(FaultCluster cluster)
+    {
+        await cluster.StopAsync(0);
+        string[] bases = Array.FindAll(cluster.Find("archive", "*"), static path =>
+            path.Contains("/base/", StringComparison.Ordinal)
+        );
+        Array.ForEach(bases[..^1], File.Delete);
+        await cluster.RestartAsync(0);
+    }
+
+    private static async Task AcceptLossAsync(FaultCluster cluster)
+    {
+        await DeleteHistoryAsync(cluster);
+        await cluster.UntilAsync(async () =>
+            (await cluster.RunAsync("doctor")).Output.Contains("--accept-loss", StringComparison.Ordinal)
+        );
+        await cluster.SucceedAsync("archive", "snapshot", "--accept-loss");
+    }
+}
