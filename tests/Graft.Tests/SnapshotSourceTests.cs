@@ -163,6 +163,74 @@ public sealed class SnapshotSourceTests
             Assert.EndsWith("newer", await MemoryCluster.ReadAsync(late), StringComparison.Ordinal);
         });
 
+    // Without "b", nothing can be committed until "c" has caught up.
+    [Theory]
+    [InlineData(null, true)] // deleted
+    [InlineData(null, false)]
+    [InlineData(10, true)] // a corrupt header
+    [InlineData(600_000, true)] // corrupt content
+    [InlineData(600_000, false)]
+    public void An_unreadable_snapshot_is_replaced_and_the_follower_is_not_ready_until_then(int? offset, bool isIdle) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            GraftNode leader = world.Leader;
+            await world.StopAsync("c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            for (int i = 0; i < 10; i++)
+            {
+                await MemoryCluster.WriteAsync(leader, Large);
+            }
+
+            await leader.Group().TakeSnapshotAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            Damage(world, "a", offset);
+            if (!isIdle)
+            {
+                await MemoryCluster.WriteAsync(leader, "newer");
+            }
+
+            await world.StopAsync("b");
+            GraftNode late = await world.StartAsync("c", "a");
+            GroupStatus status;
+            while (!(status = await late.Group().StatusAsync()).AwaitsSnapshot)
+            {
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(5));
+            }
+
+            Assert.Contains("waiting for a snapshot", status.Explain(), StringComparison.Ordinal);
+            while (!(await late.StatusAsync()).IsReady)
+            {
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(5));
+            }
+
+            Assert.InRange(world.Machines["c"].Applied.Count, 11, 12);
+            await MemoryCluster.WriteAsync(late, "last");
+        });
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(600_000)]
+    public void A_backup_of_an_idle_group_replaces_an_unreadable_snapshot(int? offset) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            for (int i = 0; i < 10; i++)
+            {
+                await MemoryCluster.WriteAsync(world.Leader, Large);
+            }
+
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await world.Leader.Group().TakeSnapshotAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            Damage(world, "a", offset);
+            using var backup = new MemoryStream();
+
+            await world.Leader.BackupAsync(backup);
+
+            Assert.True(backup.Length > 10 * Large.Length);
+        });
+
     [Fact]
     public void The_leader_retains_its_log_during_a_peers_transfer() =>
         MemoryCluster.Play(async world =>
@@ -254,6 +322,20 @@ public sealed class SnapshotSourceTests
         await MemoryCluster.WriteAsync(world.Leader, "first");
         await AppliedAsync(world, "b", 1);
         return logs;
+    }
+
+    private static void Damage(MemoryCluster world, string name, int? offset)
+    {
+        Storage.MemoryDisk disk = world.Disks[name];
+        string path = $"{Directory}/{disk.ListFiles(Directory).Single()}";
+        if (offset is null)
+        {
+            disk.Delete(path);
+            return;
+        }
+
+        using Storage.IDiskFile snapshot = disk.Open(path, Storage.DiskAccess.ReadWrite);
+        snapshot.Write("rot"u8, offset.Value);
     }
 
     private static Task AppliedAsync(MemoryCluster world, string name, int count) =>

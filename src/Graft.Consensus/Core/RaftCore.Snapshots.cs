@@ -5,6 +5,8 @@ public sealed partial class RaftCore
 {
     private (Snapshot Snapshot, NodeId From, long Bytes)? _receiving;
     private bool _isReceivingNew;
+    private EntryId? _abandoned;
+    private LogIndex _offeredThrough;
 
     /// <summary>Whether this node is downloading a snapshot that the leader offered.</summary>
     internal bool IsReceivingSnapshot => _receiving is not null;
@@ -13,7 +15,8 @@ public sealed partial class RaftCore
     internal long? SnapshotBytesMissing =>
         _receiving is { } receiving ? Math.Max(0, receiving.Snapshot.Bytes - receiving.Bytes) : null;
 
-    private EntryId? _abandoned;
+    /// <summary>Whether this node needs a snapshot to catch up. Stays true between failed downloads.</summary>
+    internal bool AwaitsSnapshot => _commit < _offeredThrough;
 
     private void OfferSnapshot(LeaderState leader, Progress progress)
     {
@@ -150,6 +153,7 @@ public sealed partial class RaftCore
             AbandonSnapshot();
             DecideLogKind(KindOf(m));
             _receiving = (offered, m.From, 0);
+            _offeredThrough = offered.Last.Index;
             _isReceivingNew = true;
         }
 

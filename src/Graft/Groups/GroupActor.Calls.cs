@@ -378,5 +378,6 @@ internal sealed partial class GroupActor
         _writes.Space.ReclaimForDownloadAsync(cancellation);
 
     /// <inheritdoc cref="Snapshotter.Retake"/>
-    internal void SnapshotBroken() => _inbox.Post(_snapshots.Retake);
+    internal void SnapshotBroken(EntryId last, Exception cause) =>
+        _inbox.Post(now => _snapshots.Retake(last, cause, now));
 }

@@ -90,6 +90,7 @@ internal sealed partial class GroupActor
             LastSnapshot = _snapshots.Newest,
             IsSnapshotUnderWay = isAlive && _snapshots.IsInProgress,
             IsRestoring = isAlive && _apply.IsRestoring,
+            AwaitsSnapshot = isAlive && _core.AwaitsSnapshot,
             ClockExcess = lag < TimeSpan.Zero ? -lag : TimeSpan.Zero,
             LogTimeExcess = isAlive ? MeasureLogTime(lag) : TimeSpan.Zero,
             Halted = view.Halted,

@@ -44,7 +44,7 @@ internal sealed class Snapshotter
     private volatile bool _isPruning;
     private long _olderBytes;
     private (EntryId Newest, Instant RepeatAt) _pruned;
-    private Instant _retakeAt;
+    private (EntryId? Last, Instant RetakeAt) _unreadable;
     private bool _hasBegunAfterSwitch;
 
     // The applied index at the last capture. Beyond the snapshot's last entry if parts were staged, which change
@@ -209,12 +209,20 @@ internal sealed class Snapshotter
     /// Replaces the newest snapshot after a read error. Otherwise followers would be offered the unreadable snapshot
     /// forever.
     /// </summary>
-    internal void Retake(Instant now)
+    /// <remarks>Needs no new entry, because the quorum may depend on the follower that is waiting.</remarks>
+    internal void Retake(EntryId last, Exception cause, Instant now)
     {
-        if (now >= _retakeAt)
+        // The follower repeats its request, so a report that can't be handled now needn't be remembered.
+        if (last != Newest || IsInProgress || now < _unreadable.RetakeAt)
         {
-            _retakeAt = now + RetakePause;
-            Begin();
+            return;
+        }
+
+        Begin();
+        if (IsInProgress)
+        {
+            _unreadable = (last, now + RetakePause);
+            ReportNotice($"Snapshot {last} can't be read, so this node is replacing it. {cause.Message}");
         }
     }
 
@@ -279,12 +287,11 @@ internal sealed class Snapshotter
             ? new EntryId(_core.Log.TermAt(_apply.Applied), _apply.Applied)
             : captured.Last;
         bool isStaging = captured.Position.BeforeParts is not null;
-        if (
-            last == EntryId.Zero
-            || !_core.Log.Contains(last)
-            || last == _core.Log.Base
-            || (isStaging && last == Newest)
-        )
+
+        // A caller such as a backup is about to read the file, which may have been damaged since it was written.
+        bool isRewritten = last == _unreadable.Last || (_waiters.Count > 0 && !isStaging);
+        bool isCovered = last == _core.Log.Base || (isStaging && last == Newest);
+        if (last == EntryId.Zero || !_core.Log.Contains(last) || (isCovered && !isRewritten))
         {
             // The newest snapshot already includes everything that is applied.
             captured.Image.Dispose();
@@ -450,6 +457,7 @@ internal sealed class Snapshotter
             (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
         }
 
+        _unreadable.Last = null;
         _meters.Node.SnapshotsTaken.Count(_meters.Tag);
         _services.Events?.SnapshotTaken(_settings.Group, snapshot);
         if (!isFetched)
@@ -480,6 +488,11 @@ internal sealed class Snapshotter
         if (failure is not null)
         {
             RefuseAll(failure);
+            if (_unreadable.Last == Newest)
+            {
+                ReportNotice($"Failed to replace snapshot {Newest}, which another node needs. {failure.Message}");
+            }
+
             if (_core.AwaitsGap && _apply.Halted is null)
             {
                 _gap.Retry(failure);

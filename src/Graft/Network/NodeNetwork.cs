@@ -431,8 +431,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         LogPin pin = _runtime.Pin(group, last.Index);
         try
         {
-            var source = new StoredSnapshotSource(_runtime.Snapshots.Open(group, last), pin, () =>
-                _runtime.Find(group)?.SnapshotBroken()
+            var source = new StoredSnapshotSource(_runtime.Snapshots.Open(group, last), pin, cause =>
+                _runtime.Find(group)?.SnapshotBroken(last, cause)
             );
             _runtime.Events?.SnapshotSent(group, last, asker);
             return source;
@@ -440,6 +440,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         catch (Exception exception) when (exception is SnapshotException or DiskException)
         {
             pin.Dispose();
+            _runtime.Find(group)?.SnapshotBroken(last, exception);
             return null;
         }
         catch

@@ -7,7 +7,7 @@ namespace Graft;
 /// <param name="reader">Reads the snapshot.</param>
 /// <param name="pin">Prevents compaction of the log after the snapshot.</param>
 /// <param name="onUnreadable">Called if the snapshot cannot be read.</param>
-internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pin, Action onUnreadable)
+internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pin, Action<Exception> onUnreadable)
     : ISnapshotSource
 {
     public long TotalBytes => reader.FileBytes;
@@ -26,7 +26,7 @@ internal sealed class StoredSnapshotSource(SnapshotReader reader, IDisposable pi
         }
         catch (Exception unreadable) when (unreadable is SnapshotException or DiskException)
         {
-            onUnreadable();
+            onUnreadable(unreadable);
             throw new IOException(unreadable.Message, unreadable);
         }
     }

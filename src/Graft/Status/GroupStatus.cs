@@ -128,6 +128,9 @@ public sealed record GroupStatus
     /// <summary>Gets whether this node is a witness, which has no state.</summary>
     public required bool IsWitness { get; init; }
 
+    /// <summary>Whether this node needs a snapshot from another node to catch up, and is therefore not ready.</summary>
+    internal bool AwaitsSnapshot { get; init; }
+
     /// <summary>
     /// Gets the status of effects replication, or null if the state machine can only replicate commands.
     /// </summary>
@@ -149,6 +152,7 @@ public sealed record GroupStatus
         && Removed is null
         && Disk.Failure is null
         && !Raft.IsRepairing
+        && !AwaitsSnapshot
         && (IsWitness || (Halted is null && !IsRestoring && ApplyLag <= StatusExplanation.ApplyLagMax));
 
     /// <summary>

@@ -179,7 +179,12 @@ internal static class StatusExplanation
                 + "Check for other processes that use the disk, or use a faster disk.";
         }
 
-        if (status.IsRestoring)
+        if (status.AwaitsSnapshot)
+        {
+            yield return "This node is too far behind to catch up from the log, and is waiting for a snapshot. "
+                + "If that makes no progress, check the logs and the free disk space of this node and the leader.";
+        }
+        else if (status.IsRestoring)
         {
             yield return "The state machine is loading its state from disk or from a snapshot. "
                 + "Reads wait until loading completes.";
