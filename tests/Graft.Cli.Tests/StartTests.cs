@@ -39,6 +39,10 @@ public sealed class StartTests
         Assert.Equal("x", start.DataDirectory);
     }
 
+    [Fact]
+    public void A_witness_joins_as_a_witness() =>
+        Assert.Equal(MemberKind.Witness, Read("start", "c:1", "-c", "a:1,b:1,c:1", "--witness").JoinAs);
+
     [Theory]
     // Every node gets the same list. The first node bootstraps once the others have confirmed that they have no data.
     [InlineData(true, "b:1 c:1", "start", "a:1", "-c", "a:1,b:1,c:1")]

@@ -155,6 +155,17 @@ internal static class BootstrapVerb
                 CallTimeout,
                 cancellation
             );
+            if (reply.Status == ReplyStatus.Rejected)
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"{run.Seeds.First} is a witness, which can't create a cluster")
+                    {
+                        Facts = ["list a node that stores data first in -c"],
+                        Outcome = Outcome.NotApplied,
+                    }
+                );
+            }
+
             return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
                 ? (null, true, waiting.Reason)
                 : (null, false, $"{run.Seeds.First} sent an unrecognized response to the bootstrap request.");

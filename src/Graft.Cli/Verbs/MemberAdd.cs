@@ -18,12 +18,16 @@ internal static class MemberAdd
             Description = "The node's address: host:port, or name@host:port to also verify the name",
         };
         var learner = new Option<bool>("--learner") { Description = "Add the node as a learner (non-voter)" };
+        var witness = new Option<bool>("--witness")
+        {
+            Description = "Add the node as a witness (the default if the node reports that it was one)",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
         var verb = new GraftVerb("add", "Re-add a removed node that is still running")
         {
             Arguments = { target },
-            Options = { learner, dryRun, yes },
+            Options = { learner, witness, dryRun, yes },
             Examples = ["graft member add n3@127.0.0.1:8082 --dry-run"],
             Remarks =
             [
@@ -35,18 +39,20 @@ internal static class MemberAdd
         {
             (string name, string text) = NodeAddress.Divide(run.Typed.GetValue(target)!);
             NodeAddress address = SeedList.ReadOne(text, "add");
+            MemberKind asked = RoleFlags.Choose(run.Typed.GetValue(learner), run.Typed.GetValue(witness));
             MembersView view = await connection.ListMembersAsync(cancellation);
-            NodeId node = await IdentifyAsync(run, connection, name, address, cancellation);
+            (NodeId node, bool? wasWitness) = await IdentifyAsync(run, connection, name, address, cancellation);
+            MemberKind kind = ChooseRole(asked, wasWitness, address);
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, cancellation);
             groups = await SelectGroupsAsync(run, groups, node, address, cancellation);
-            bool isLearner = run.Typed.GetValue(learner);
+            bool isLearner = kind == MemberKind.Learner;
 
             // Repeating the command finishes an incomplete change, but must not give the node a different role.
             if (
                 view.Find(node) is { } member
                 && (
                     groups is { Led: [], Leaderless: [] }
-                    || member.Member.IsWitness
+                    || member.Member.IsWitness != (kind == MemberKind.Witness)
                     || isLearner != (member.Member.Role == MemberRole.Learner)
                 )
             )
@@ -57,14 +63,14 @@ internal static class MemberAdd
                 );
             }
 
-            var request = new MembersRequest(
-                isLearner ? MembershipChange.None.AddLearner(node) : MembershipChange.None.Add(node)
-            )
+            (MembershipChange change, string role) = kind switch
             {
-                Addresses = [(node, address)],
+                MemberKind.Learner => (MembershipChange.None.AddLearner(node), " as learner"),
+                MemberKind.Witness => (MembershipChange.None.AddWitness(node), " as witness"),
+                _ => (MembershipChange.None.Add(node), ""),
             };
-            string description =
-                $"add {(name.Length > 0 ? $"{name} ({address})" : address)}{(isLearner ? " as learner" : "")}";
+            var request = new MembersRequest(change) { Addresses = [(node, address)] };
+            string description = $"add {(name.Length > 0 ? $"{name} ({address})" : address)}{role}";
             return await MemberChange.RunAsync(
                 run,
                 connection,
@@ -78,8 +84,25 @@ internal static class MemberAdd
         });
     }
 
-    // Identify the node first, because a mistyped address may belong to another cluster.
-    private static async Task<NodeId> IdentifyAsync(
+    // A log can't switch between witness and full storage, so a node in the wrong role would never catch up.
+    private static MemberKind ChooseRole(MemberKind asked, bool? wasWitness, NodeAddress address) =>
+        (asked, wasWitness) switch
+        {
+            (MemberKind.Learner, true) => throw Refused(
+                $"the node at {address} was a witness, and needs an empty data directory to become a learner",
+                $"graft member add {address} --witness"
+            ),
+            (MemberKind.Witness, false) => throw Refused(
+                $"the node at {address} stores data, and needs an empty data directory to become a witness",
+                $"graft member add {address}"
+            ),
+            (_, true) => MemberKind.Witness,
+            _ => asked,
+        };
+
+    // Identify the node first, because a mistyped address may belong to another cluster. Embedded nodes and older
+    // releases don't report whether they were a witness.
+    private static async Task<(NodeId Node, bool? WasWitness)> IdentifyAsync(
         Invocation run,
         Connection connection,
         string name,
@@ -121,7 +144,7 @@ internal static class MemberAdd
             return welcome.Cluster != connection.Client.Cluster ? throw OtherCluster(address, $"{welcome.Cluster}")
                 : name.Length > 0
                     ? throw Refused($"the node at {address} doesn't report its name", $"graft member add {address}")
-                : welcome.Node;
+                : (welcome.Node, null);
         }
 
         using (status)
@@ -129,7 +152,8 @@ internal static class MemberAdd
             JsonElement store = status.RootElement.GetProperty("store");
             string cluster = store.GetProperty("cluster_id").GetString()!;
             string actualName = status.RootElement.GetProperty("node").GetProperty("name").GetString() ?? "";
-            return cluster != connection.Client.Cluster.ToString() ? throw OtherCluster(address, cluster)
+            NodeId node =
+                cluster != connection.Client.Cluster.ToString() ? throw OtherCluster(address, cluster)
                 : name.Length > 0 && actualName != name
                     ? throw Refused(
                         $"the node at {address} is named '{actualName}', not '{name}'",
@@ -141,6 +165,7 @@ internal static class MemberAdd
                         System.Globalization.CultureInfo.InvariantCulture
                     )
                 );
+            return (node, store.TryGetProperty("witness", out JsonElement witness) ? witness.GetBoolean() : null);
         }
     }
 

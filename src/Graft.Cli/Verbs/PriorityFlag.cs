@@ -34,6 +34,14 @@ internal static class PriorityFlag
             );
         }
 
+        if (priority > 0 && server.JoinAs == MemberKind.Witness)
+        {
+            throw Failure.Usage(
+                $"{run.SourceOf(Option, SettingCatalog.LeaderPriority)}: must be 0 with --witness, because a witness "
+                    + "can't become the leader"
+            );
+        }
+
         server.ConfigureNode += node => node.LeaderPriority = priority;
     }
 }

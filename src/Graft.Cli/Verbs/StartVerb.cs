@@ -46,10 +46,6 @@ internal static class StartVerb
     {
         Description = "Create a new cluster even if an existing cluster has a member at this node's address",
     };
-    private static readonly Option<bool> Learner = new("--learner")
-    {
-        Description = "Join as a learner, which replicates all data and serves reads but does not vote",
-    };
     private static readonly Option<string?> Election = new("--election-timeout")
     {
         Description =
@@ -201,7 +197,8 @@ internal static class StartVerb
                 Bootstrap,
                 NoBootstrap,
                 ForceNew,
-                Learner,
+                RoleFlags.Learner,
+                RoleFlags.Witness,
                 Machine,
                 Protocol,
                 Sqlite,
@@ -276,7 +273,7 @@ internal static class StartVerb
         server.AllowAnonymousBeyondLoopback = run.IsOn(AllowAnonymous, SettingCatalog.AllowAnonymous);
         server.SecretFile = run.SecretFile;
         server.Tls = ReadTls(run);
-        server.JoinAs = typed.GetValue(Learner) ? MemberKind.Learner : MemberKind.Voter;
+        server.JoinAs = RoleFlags.Read(typed);
         server.StateMachine = program is null ? null : program.Create;
         string? library = run.Text(Sqlite, SettingCatalog.Sqlite);
         server.SqliteLibrary = library == SettingCatalog.BundledSqlite ? null : library;
@@ -470,15 +467,7 @@ internal static class StartVerb
             );
         }
 
-        if (start.Found && start.JoinAs == MemberKind.Learner)
-        {
-            throw Failure.Usage(
-                "--learner: the node that bootstraps a cluster must be a voter; "
-                    + "a learner can only join an existing cluster",
-                $"graft start {start.Listen} -c PEER --learner"
-            );
-        }
-
+        RoleFlags.Validate(start);
         if (start.Listen.IsAny && start.Advertised is null)
         {
             throw new FailureException(

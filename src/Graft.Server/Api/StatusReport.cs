@@ -250,6 +250,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             ["dir"] = cluster.Options.DataDirectory ?? "",
             ["open"] = true,
             ["ready"] = status.IsReady,
+            ["witness"] = status.IsWitness,
             ["leader"] = new JsonObject
             {
                 ["node_id"] = status.Leader?.ToString() ?? "",

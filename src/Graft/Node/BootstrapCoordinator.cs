@@ -78,6 +78,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         init => _shouldBootstrap = _isBootstrapping = value;
     }
 
+    /// <summary>Whether this node joins as a witness, and therefore rejects requests to bootstrap.</summary>
+    internal bool IsWitness { private get; init; }
+
     ClusterId IHelloPolicy.Cluster => default;
 
     Credential? IHelloPolicy.Credential => guard?.Credential;
@@ -510,6 +513,11 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         if (request.Method != CallMethod.Wait || !WaitingCall.TryRead(request.Body.Span, out WaitingCall call))
         {
             return new(new CallReply(CallStatus.Failed, default));
+        }
+
+        if (call.ShallFound && IsWitness)
+        {
+            return new(new CallReply(ReplyStatus.Rejected, default));
         }
 
         lock (_gate)
