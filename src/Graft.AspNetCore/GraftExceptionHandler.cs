@@ -31,6 +31,7 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
         CancellationToken cancellationToken
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(httpContext);
         if (StatusOf(exception) is not { } status)
         {

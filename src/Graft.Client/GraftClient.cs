@@ -88,6 +88,7 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         Deadline deadline = Begin(timeout, cancellation);
         if (command.Length > WireLimits.CallBodyBytesMax - HeaderBytesMax)
         {
@@ -166,6 +167,7 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         Deadline deadline = Begin(timeout, cancellation);
         if (write.Session == 0)
         {
@@ -236,12 +238,15 @@ public sealed class GraftClient : IAsyncDisposable
     /// (<see cref="OverloadedException"/>).
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public async ValueTask WaitUntilReadyAsync(TimeSpan timeout = default, CancellationToken cancellation = default) =>
+    public async ValueTask WaitUntilReadyAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
+    {
+        CallerContext.Leave();
         await _reads.ReadAsync(
             new ReadCall(ReadConsistency.Linearizable, null),
             Begin(timeout, cancellation),
             cancellation
         );
+    }
 
     /// <summary>
     /// Returns the group's leader, members and addresses as known to a responding node. The result is a hint, and is
@@ -257,6 +262,7 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         Deadline deadline = Begin(timeout, cancellation);
         BackOff pause = _nodes.NewBackOff();
         while (!deadline.IsOver && !_nodes.IsDisposed)
@@ -316,6 +322,7 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(change);
         return (await Roster.ChangeAsync(new MembersRequest(change, expected), timeout, cancellation)).Index;
     }
@@ -341,6 +348,7 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         WriteResult result = await SendOnceAsync(
             CallMethod.Transfer,
             new TransferCall(target).Encode(),
@@ -390,8 +398,10 @@ public sealed class GraftClient : IAsyncDisposable
         LogIndex entry,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
-    ) =>
-        (
+    )
+    {
+        CallerContext.Leave();
+        return (
             await SendOnceAsync(
                 CallMethod.Write,
                 new WriteCall(WriteForm.SkipEntry, default, new SkipCommand(entry).Encode()).Encode(),
@@ -399,6 +409,7 @@ public sealed class GraftClient : IAsyncDisposable
                 cancellation
             )
         ).Index;
+    }
 
     /// <summary>
     /// Closes the session and all connections. Pending calls fail as they do on a lost connection. Repeated calls do
@@ -410,6 +421,7 @@ public sealed class GraftClient : IAsyncDisposable
     /// </remarks>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         if (_nodes.IsDisposed)
         {
             return;

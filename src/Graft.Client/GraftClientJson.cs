@@ -41,6 +41,7 @@ public static class GraftClientJson
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
         WriteResult written = await client.WriteAsync(bytes, timeout, cancellation);
@@ -71,6 +72,7 @@ public static class GraftClientJson
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);
         QueryResult result = await client.QueryAsync(bytes, consistency, timeout, cancellation);

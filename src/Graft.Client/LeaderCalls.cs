@@ -49,6 +49,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         var fate = new WriteFate(Why);
         BackOff pause = nodes.NewBackOff();
         int redirects = 0;

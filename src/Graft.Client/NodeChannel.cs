@@ -139,6 +139,8 @@ internal sealed class NodeChannel : IAsyncDisposable
 
     private async Task<CallConnection> OpenAsync()
     {
+        CallerContext.Leave();
+
         // Yield so that the code below, which takes other locks, doesn't run under the lock of CallLine.
         await Task.Yield();
         try

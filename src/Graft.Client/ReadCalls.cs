@@ -28,6 +28,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
     /// </exception>
     internal async ValueTask<QueryResult> ReadAsync(ReadCall call, Deadline deadline, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         byte[] body = call.Encode();
         BackOff pause = nodes.NewBackOff();
         bool hasDiscovered = !nodes.HasLearned && await leader.DiscoverAsync(deadline, cancellation) is not null;

@@ -152,7 +152,11 @@ public sealed class GraftBatch : DbBatch
     protected override async Task<DbDataReader> ExecuteDbDataReaderAsync(
         CommandBehavior behavior,
         CancellationToken cancellationToken
-    ) => await ExecuteReaderAsync(behavior, cancellationToken);
+    )
+    {
+        CallerContext.Leave();
+        return await ExecuteReaderAsync(behavior, cancellationToken);
+    }
 
     private CommandWork Work(string operation) => new(Connection, Transaction, Timeout, Bind, operation);
 

@@ -202,7 +202,11 @@ public sealed class GraftCommand : DbCommand
     protected override async Task<DbDataReader> ExecuteDbDataReaderAsync(
         CommandBehavior behavior,
         CancellationToken cancellationToken
-    ) => await ExecuteReaderAsync(behavior, cancellationToken);
+    )
+    {
+        CallerContext.Leave();
+        return await ExecuteReaderAsync(behavior, cancellationToken);
+    }
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

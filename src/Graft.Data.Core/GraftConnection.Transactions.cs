@@ -97,7 +97,11 @@ public sealed partial class GraftConnection
     protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(
         IsolationLevel isolationLevel,
         CancellationToken cancellationToken
-    ) => await BeginTransactionAsync(isolationLevel, cancellationToken);
+    )
+    {
+        CallerContext.Leave();
+        return await BeginTransactionAsync(isolationLevel, cancellationToken);
+    }
 
     /// <exception cref="InvalidOperationException">
     /// The command's transaction is not the connection's, or was ended by a SQL statement.
@@ -202,6 +206,7 @@ public sealed partial class GraftConnection
 
     private async Task<T> RunWithRetryAsync<T>(Func<GraftTransaction, Task<T>> work, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         OpenSession(nameof(InTransactionAsync));
         TimeProvider time = _cluster!.Time;
         long began = time.GetTimestamp();

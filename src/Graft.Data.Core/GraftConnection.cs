@@ -206,6 +206,7 @@ public sealed partial class GraftConnection : DbConnection
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         await CloseAsync();
         await base.DisposeAsync();
     }

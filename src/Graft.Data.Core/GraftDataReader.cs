@@ -66,6 +66,7 @@ public sealed class GraftDataReader : DbDataReader
     /// <inheritdoc/>
     public override async Task CloseAsync()
     {
+        CallerContext.Leave();
         if (IsClosed)
         {
             return;
@@ -80,6 +81,7 @@ public sealed class GraftDataReader : DbDataReader
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         await CloseAsync();
         await base.DisposeAsync();
     }

@@ -51,6 +51,7 @@ public sealed class GraftDataSource : DbDataSource
     /// <exception cref="GraftSqlException">No node responded, or authentication failed.</exception>
     public new async ValueTask<GraftConnection> OpenConnectionAsync(CancellationToken cancellationToken = default)
     {
+        CallerContext.Leave();
         GraftConnection connection = CreateConnection();
         await connection.OpenAsync(cancellationToken);
         return connection;
@@ -69,9 +70,14 @@ public sealed class GraftDataSource : DbDataSource
     /// Row changes are off, the position is no longer retained, or a table is missing or not readable.
     /// </exception>
     /// <exception cref="GraftSqlException">No node responded at the start, or authentication failed.</exception>
-    public async IAsyncEnumerable<RowChange> ReadChangesAsync(
+    public IAsyncEnumerable<RowChange> ReadChangesAsync(
         ChangeStreamOptions? options = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        CancellationToken cancellationToken = default
+    ) => CallerContext.DetachAsync(ReadChangesCoreAsync(options, cancellationToken));
+
+    private async IAsyncEnumerable<RowChange> ReadChangesCoreAsync(
+        ChangeStreamOptions? options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         Cluster cluster = await MapFailureAsync(new ValueTask<Cluster>(Clusters.ConnectAsync(cancellationToken)));
@@ -112,6 +118,7 @@ public sealed class GraftDataSource : DbDataSource
     /// <inheritdoc/>
     protected override async ValueTask DisposeAsyncCore()
     {
+        CallerContext.Leave();
         await Clusters.DisposeAsync();
         await base.DisposeAsyncCore();
     }

@@ -81,6 +81,7 @@ public sealed class GraftTransaction : DbTransaction
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         await (_connection?.AbandonTransactionAsync(this) ?? Task.CompletedTask);
 
         await base.DisposeAsync();
@@ -117,6 +118,7 @@ public sealed class GraftTransaction : DbTransaction
 
     private async Task RunAsync(string verb, string savepoint, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         await using GraftCommand command = Command(verb, savepoint);
         await command.ExecuteNonQueryAsync(cancellation);
     }

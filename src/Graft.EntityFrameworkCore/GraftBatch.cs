@@ -71,6 +71,7 @@ internal sealed class GraftBatch(
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         while (true)
         {
             try

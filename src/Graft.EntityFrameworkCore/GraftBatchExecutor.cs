@@ -55,6 +55,7 @@ internal sealed class GraftBatchExecutor(
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         using IEnumerator<ModificationCommandBatch> batches = commandBatches.GetEnumerator();
         if (!batches.MoveNext())
         {

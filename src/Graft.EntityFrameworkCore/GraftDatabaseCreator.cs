@@ -59,6 +59,7 @@ internal sealed class GraftDatabaseCreator(
     /// <inheritdoc cref="Exists"/>
     public override async Task<bool> ExistsAsync(CancellationToken cancellationToken = default)
     {
+        CallerContext.Leave();
         await Dependencies.Connection.OpenAsync(cancellationToken, errorsExpected: true);
         try
         {
@@ -76,8 +77,11 @@ internal sealed class GraftDatabaseCreator(
 
     public override bool HasTables() => (long)commands.Build(CountTables).ExecuteScalar(Parameters)! != 0;
 
-    public override async Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) =>
-        (long)(await commands.Build(CountTables).ExecuteScalarAsync(Parameters, cancellationToken))! != 0;
+    public override async Task<bool> HasTablesAsync(CancellationToken cancellationToken = default)
+    {
+        CallerContext.Leave();
+        return (long)(await commands.Build(CountTables).ExecuteScalarAsync(Parameters, cancellationToken))! != 0;
+    }
 
     /// <summary>
     /// Creates the tables if there are none. Safe to call from several application instances concurrently.
@@ -97,6 +101,7 @@ internal sealed class GraftDatabaseCreator(
     /// <inheritdoc cref="EnsureCreated"/>
     public override async Task<bool> EnsureCreatedAsync(CancellationToken cancellationToken = default)
     {
+        CallerContext.Leave();
         try
         {
             return await base.EnsureCreatedAsync(cancellationToken);
@@ -123,6 +128,7 @@ internal sealed class GraftDatabaseCreator(
     /// <inheritdoc cref="EnsureDeleted"/>
     public override async Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default)
     {
+        CallerContext.Leave();
         bool hadTables = await HasTablesAsync(cancellationToken);
         await DeleteAsync(cancellationToken);
         return hadTables;
@@ -160,6 +166,7 @@ internal sealed class GraftDatabaseCreator(
 
     public override async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
+        CallerContext.Leave();
         var drops = new StringBuilder();
         await using (
             RelationalDataReader found = await commands

@@ -1,3 +1,4 @@
+using Graft;
 using Graft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -65,17 +66,19 @@ public static class GraftDatabaseFacadeExtensions
         }
 
         var strategy = new GraftRetryingExecutionStrategy(context);
-        return strategy.ExecuteInTransactionAsync(
-            function,
-            async (run, cancellation) =>
-            {
-                var detached = DetachedEntityTracker.Of(context);
-                T result = await run(cancellation);
-                detached.ThrowIfChanged();
-                return result;
-            },
-            (_, cancellation) => strategy.HasTakenEffectAsync(cancellation),
-            cancellationToken
+        return CallerContext.Run(() =>
+            strategy.ExecuteInTransactionAsync(
+                function,
+                async (run, cancellation) =>
+                {
+                    var detached = DetachedEntityTracker.Of(context);
+                    T result = await run(cancellation);
+                    detached.ThrowIfChanged();
+                    return result;
+                },
+                (_, cancellation) => strategy.HasTakenEffectAsync(cancellation),
+                cancellationToken
+            )
         );
     }
 }

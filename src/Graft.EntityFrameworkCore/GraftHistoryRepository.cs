@@ -34,6 +34,7 @@ internal sealed class GraftHistoryRepository(HistoryRepositoryDependencies depen
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         Dependencies.MigrationsLogger.AcquiringMigrationLock();
         return await MigrationLock.AcquireAsync(
             this,

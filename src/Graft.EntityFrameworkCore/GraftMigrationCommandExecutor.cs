@@ -64,6 +64,7 @@ internal sealed class GraftMigrationCommandExecutor(
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         ThrowIfInTransaction(migrationCommands, connection, executionState);
         using TransactionScope scope = SuppressAmbient();
         return await strategy.ExecuteAsync(

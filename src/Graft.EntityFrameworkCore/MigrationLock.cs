@@ -71,6 +71,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         try
         {
             await connection.OpenAsync(cancellation);
@@ -107,6 +108,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
 
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         if (_released.IsCancellationRequested)
         {
             return;

@@ -32,6 +32,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         byte[] command = SqlWire.EncodeChangeRetention(retention);
         await AgreeBeforeAsync(options.Timeout, cancellation);
         await CatchUpAsync(cancellation);
@@ -63,9 +64,14 @@ public sealed partial class SqliteDatabase
     /// <exception cref="ReadFailedException">This node has stopped, was removed, or has halted.</exception>
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
     /// <exception cref="OperationCanceledException">The stream was canceled.</exception>
-    public async IAsyncEnumerable<RowChange> ReadChangesAsync(
+    public IAsyncEnumerable<RowChange> ReadChangesAsync(
         ChangeStreamOptions? options = null,
-        [EnumeratorCancellation] CancellationToken cancellation = default
+        CancellationToken cancellation = default
+    ) => CallerContext.DetachAsync(ReadChangesCoreAsync(options, cancellation));
+
+    private async IAsyncEnumerable<RowChange> ReadChangesCoreAsync(
+        ChangeStreamOptions? options,
+        [EnumeratorCancellation] CancellationToken cancellation
     )
     {
         await using ChangeSubscription subscription = Subscribe(options ?? new ChangeStreamOptions());

@@ -25,6 +25,7 @@ public sealed partial class SqliteDatabase
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask SwitchToEffectsAsync(CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         if ((await TrySwitchToEffectsAsync(sender: null, cancellation)).Obstacle is { } obstacle)
         {
             throw new InvalidOperationException($"The database can't switch to effects replication: {obstacle}.");

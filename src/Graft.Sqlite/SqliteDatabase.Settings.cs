@@ -24,6 +24,7 @@ public sealed partial class SqliteDatabase
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask AgreeAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         if (!Machine.HasAgreed)
         {
             var options = new WriteOptions { Timeout = timeout };
@@ -61,6 +62,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.TimeZone is null)
         {
@@ -94,6 +96,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.DropTableCascade is not null)
         {
@@ -143,6 +146,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(setting);
         byte[] command = setting.EncodeCommand(value);
         await AgreeBeforeAsync(options.Timeout, cancellation);
@@ -170,6 +174,7 @@ public sealed partial class SqliteDatabase
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task UntilAgreedAsync(CancellationToken cancellation)
     {
+        CallerContext.Leave();
         while ((!Machine.HasAgreed || Machine.TimeZoneProposal is not null) && !cancellation.IsCancellationRequested)
         {
             try
@@ -200,6 +205,7 @@ public sealed partial class SqliteDatabase
     /// <param name="cancellation">Stops the loop without throwing.</param>
     public async Task KeepAgreedAsync(CancellationToken cancellation)
     {
+        CallerContext.Leave();
         byte[] lastProposal = [];
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {

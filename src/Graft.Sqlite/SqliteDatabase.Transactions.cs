@@ -55,6 +55,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         options ??= new SqlTransactionOptions();
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
@@ -137,6 +138,7 @@ public sealed partial class SqliteDatabase
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(work);
         for (int attempts = 1; ; attempts++)
         {

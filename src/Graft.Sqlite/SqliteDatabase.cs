@@ -63,6 +63,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (request.ExpectsRowCounts && !Machine.ExpectsRowCounts)
         {
@@ -134,6 +135,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ThrowIfUnreadable(source);
         (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, cancellation);
         if (refusal is not null)
@@ -292,6 +294,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ReaderQuery readerQuery = SqlQueryCodec.ForReader(query);
         TimeSpan longest = query.TimeMax < SqlQuery.TimeCeiling ? query.TimeMax : SqlQuery.TimeCeiling;
         SqlAnswer? answer = null;
@@ -324,6 +327,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(statement);
         byte[] sql = Encoding.UTF8.GetBytes(statement.Sql);
         QueryPrincipal principal = asker is var (name, address)
@@ -362,6 +366,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         QueryResult fresh = await Group.WaitAsync(consistency, timeout, cancellation);
         return new SqlStream(Machine.StreamAsync(query, cancellation), fresh.Applied);
     }
@@ -397,6 +402,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         Func<CancellationToken, ValueTask>? beforeEnd = null
     )
     {
+        CallerContext.Leave();
         ThrowIfUnreadable(source);
         await AgreeBeforeAsync(default, cancellation);
         byte[] hash = await SHA256.HashDataAsync(source, cancellation);

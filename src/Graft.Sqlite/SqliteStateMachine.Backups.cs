@@ -28,6 +28,7 @@ public sealed partial class SqliteStateMachine
     /// <exception cref="OperationCanceledException">The backup was canceled.</exception>
     public async ValueTask BackupAsync(Stream target, bool vacuum = false, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         await UseImageAsync(
             (image, token) =>
                 image.WriteAsync(
@@ -68,6 +69,7 @@ public sealed partial class SqliteStateMachine
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(tables);
         await UseImageAsync((image, token) => image.DumpAsync(target, tables, token), cancellation);

@@ -26,6 +26,7 @@ public sealed partial class SqliteStateMachine
 
     private async Task MaintainChangesAsync(GraftGroup group)
     {
+        CallerContext.Leave();
         try
         {
             // The node doesn't dispose a state machine while one of its reads is running.

@@ -207,6 +207,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<StateRow>> OpenAsync(MachineContext context)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(context);
         IReadOnlyList<StateRow> rows = [];
         try
@@ -227,6 +228,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <exception cref="InvalidOperationException">The database replicates effects.</exception>
     public async ValueTask ApplyAsync(CommandBatch batch)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(batch);
         if (Replica is not StatementReplica replica)
         {
@@ -242,6 +244,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <inheritdoc/>
     public async ValueTask CommitAsync(StateCommit commit)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(commit);
         IReplica? successor = _successor is { HasReplacement: true } ? _successor : null;
         bool wasEmpty = successor is not null && !HasAgreed;
@@ -276,7 +279,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public bool TryLeaveOpen() => _successor is null && Replica.TryLeaveOpen();
 
     /// <inheritdoc/>
-    public async ValueTask CheckpointAsync() => await _services.Writer.RunAsync(Replica.Checkpoint);
+    public async ValueTask CheckpointAsync()
+    {
+        CallerContext.Leave();
+        await _services.Writer.RunAsync(Replica.Checkpoint);
+    }
 
     /// <summary>
     /// Returns whether the same statements, regardless of parameters, took more than a million steps when they last ran
@@ -319,6 +326,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         query = SqlQueryCodec.ReadFrom(query, out QueryPrincipal asker);
         if (SqlQueryCodec.ReadAs(query, out string? user) is var own && SqlQueryCodec.IsForTransaction(own.Span))
         {
@@ -373,7 +381,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public IAsyncEnumerable<SqlAnswer> StreamAsync(SqlQuery query, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return _services.Queries.StreamAsync(query, cancellation);
+        return CallerContext.DetachAsync(_services.Queries.StreamAsync(query, cancellation));
     }
 
     /// <inheritdoc/>
@@ -386,6 +394,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <remarks>The image determines the replication mode of the restored database.</remarks>
     public async ValueTask RestoreAsync(Stream image)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(image);
         await _services.Writer.RunAsync(RollBack);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(CopyBytes);
@@ -416,6 +425,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         if (_disposed)
         {
             return;

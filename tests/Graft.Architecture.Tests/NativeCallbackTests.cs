@@ -111,7 +111,7 @@ public sealed class NativeCallbackTests
         || code.Name.StartsWith("div", StringComparison.Ordinal)
         || code.Name.StartsWith("rem", StringComparison.Ordinal);
 
-    private static List<(int Offset, OpCode Code, int Token)> Decode(BlobReader reader)
+    internal static List<(int Offset, OpCode Code, int Token)> Decode(BlobReader reader)
     {
         const byte TwoBytePrefix = 0xFE;
         var instructions = new List<(int, OpCode, int)>();

@@ -14,8 +14,6 @@ internal sealed class DataWorld
     private readonly Dictionary<string, SqliteStateMachine> _machines = [];
     private readonly List<ClusterSource> _sources = [];
 
-    static DataWorld() => SyncOverAsync.Simulated = typeof(Graft.Tests.Support.WorldContext);
-
     private DataWorld(MemoryCluster nodes)
     {
         Nodes = nodes;

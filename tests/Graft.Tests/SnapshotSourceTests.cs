@@ -226,7 +226,7 @@ public sealed class SnapshotSourceTests
             Damage(world, "a", offset);
             using var backup = new MemoryStream();
 
-            await world.Leader.BackupAsync(backup);
+            await world.Leader.BackupAsync(backup, cancellation: CancellationToken.None);
 
             Assert.True(backup.Length > 10 * Large.Length);
         });

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Graft.Consensus;
 
 namespace Graft.Tests.Support;
@@ -24,6 +25,11 @@ internal sealed class WorldContext : SynchronizationContext
     {
         _random = new SeededRandom(seed);
         Time = new VirtualTime { MovesPerLook = clockMoves ? 1 : 0 };
+
+        // Uses reflection, because some projects that include this file don't reference the assembly.
+        Type.GetType("Graft.CallerContext, Graft.Network")
+            ?.GetMethod("Keep", BindingFlags.Static | BindingFlags.NonPublic)!
+            .Invoke(null, [this]);
     }
 
     internal VirtualTime Time { get; }

@@ -45,8 +45,11 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
 
     public byte[]? Get(string key) => SyncOverAsync.Wait(() => GetAsync(key, CancellationToken.None));
 
-    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
-        await FindAsync(key, token) is { } record ? record.Value.ToArray() : null;
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
+    {
+        CallerContext.Leave();
+        return await FindAsync(key, token) is { } record ? record.Value.ToArray() : null;
+    }
 
     public bool TryGet(string key, IBufferWriter<byte> destination) =>
         SyncOverAsync.Wait(() => TryGetAsync(key, destination, CancellationToken.None).AsTask());
@@ -57,6 +60,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         CancellationToken token = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(destination);
         if (await FindAsync(key, token) is not { } record)
         {
@@ -89,16 +93,25 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         ReadOnlySequence<byte> value,
         DistributedCacheEntryOptions options,
         CancellationToken token = default
-    ) => await WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), options, token);
+    )
+    {
+        CallerContext.Leave();
+        await WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), options, token);
+    }
 
     public void Refresh(string key) => SyncOverAsync.Wait(() => RefreshAsync(key, CancellationToken.None));
 
-    public async Task RefreshAsync(string key, CancellationToken token = default) => await FindAsync(key, token);
+    public async Task RefreshAsync(string key, CancellationToken token = default)
+    {
+        CallerContext.Leave();
+        await FindAsync(key, token);
+    }
 
     public void Remove(string key) => SyncOverAsync.Wait(() => RemoveAsync(key, CancellationToken.None));
 
     public async Task RemoveAsync(string key, CancellationToken token = default)
     {
+        CallerContext.Leave();
         Check(key);
         var write = new MapWrite();
         write.Remove(key, null);
@@ -114,6 +127,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
 
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         await _uses.DisposeAsync();
         if (_flushesAtDispose)
         {
@@ -155,6 +169,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
         CancellationToken token
     )
     {
+        CallerContext.Leave();
         Check(key);
         ArgumentNullException.ThrowIfNull(options);
         if (options.AbsoluteExpiration is { } until && until <= _store.Time.GetUtcNow())

@@ -104,6 +104,8 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
 
     private async Task SendDueAsync()
     {
+        CallerContext.Leave();
+
         // Continue outside the caller's lock.
         await Task.Yield();
         TimeSpan begun = Now;

@@ -20,6 +20,7 @@ internal sealed partial class CoordinationCheck(
     /// <summary>Completes once the cluster has responded, with or without the coordination group.</summary>
     internal async Task RunAsync(CancellationToken cancellationToken)
     {
+        CallerContext.Leave();
         try
         {
             await using var data = new GraftClient(options with { Group = GraftNode.DefaultGroup }, seams);

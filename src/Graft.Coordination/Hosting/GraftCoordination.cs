@@ -124,6 +124,7 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         Cancel(_ended);
         await (_upkeep ?? Task.CompletedTask);
         await (_client?.DisposeAsync() ?? default);
@@ -168,6 +169,7 @@ public sealed class GraftCoordination : IAsyncDisposable
 
     private async Task RunUpkeepAsync(MemberCaller member, Func<CancellationToken, Task<GraftNode>> started)
     {
+        CallerContext.Leave();
         if (!await StartsAsync(started))
         {
             return;

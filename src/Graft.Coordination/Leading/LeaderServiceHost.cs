@@ -41,6 +41,7 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
+        CallerContext.Leave();
         Cancel(_stop);
         try
         {
@@ -60,6 +61,7 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
 
     private async Task RunAsync(MemberCaller member)
     {
+        CallerContext.Leave();
         try
         {
             while (true)
@@ -95,7 +97,7 @@ internal sealed partial class LeaderServiceHost<T>(T service, GraftCoordination 
             return;
         }
 
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(leading, _stop.Token);
+        using CancellationTokenSource ended = group.LinkLeadership(leading, _stop.Token);
         TimeSpan pause = PauseMin;
         while (!ended.IsCancellationRequested)
         {

@@ -28,7 +28,7 @@ public sealed class GraftLock : IAsyncDisposable
         (Name, Fence, Place, Lost) = (name, fence, place, lost);
 
     internal GraftLock(LockClaim claim, in LockResponse held)
-        : this(claim.Key.Name, new FencingNumber(held.Fence), held.Place, claim.Lost) => _claim = claim;
+        : this(claim.Key.Name, new FencingNumber(held.Fence), held.Place, claim.Lost.Token) => _claim = claim;
 
     /// <summary>The name of the lock or semaphore.</summary>
     public string Name { get; }
@@ -43,7 +43,7 @@ public sealed class GraftLock : IAsyncDisposable
     public int Place { get; }
 
     /// <summary>
-    /// Canceled when the lock is lost, but not on a normal release. Callbacks run on the thread pool.
+    /// Canceled when the lock is lost, but not on a normal release. Callbacks run on a dedicated thread.
     /// </summary>
     public CancellationToken Lost { get; }
 
@@ -61,6 +61,7 @@ public sealed class GraftLock : IAsyncDisposable
     /// </remarks>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         if (Interlocked.Exchange(ref _isReleased, 1) == 0 && _claim is not null)
         {
             await _claim.Session.ReleaseAsync(_claim);

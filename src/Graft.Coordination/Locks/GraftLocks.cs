@@ -31,8 +31,11 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public async Task<GraftLock> AcquireAsync(string name, CancellationToken cancellation = default) =>
-        (await TakeAsync(new LockKey(IsSemaphore: false, name), 1, Timeout.InfiniteTimeSpan, cancellation))!;
+    public async Task<GraftLock> AcquireAsync(string name, CancellationToken cancellation = default)
+    {
+        CallerContext.Leave();
+        return (await TakeAsync(new LockKey(IsSemaphore: false, name), 1, Timeout.InfiniteTimeSpan, cancellation))!;
+    }
 
     /// <inheritdoc/>
     public Task<GraftLock?> TryAcquireAsync(
@@ -42,8 +45,11 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
     ) => TakeAsync(new LockKey(IsSemaphore: false, name), 1, wait, cancellation);
 
     /// <inheritdoc/>
-    public async Task<GraftLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellation = default) =>
-        (await TakeAsync(new LockKey(IsSemaphore: true, name), places, Timeout.InfiniteTimeSpan, cancellation))!;
+    public async Task<GraftLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellation = default)
+    {
+        CallerContext.Leave();
+        return (await TakeAsync(new LockKey(IsSemaphore: true, name), places, Timeout.InfiniteTimeSpan, cancellation))!;
+    }
 
     /// <inheritdoc/>
     public Task<GraftLock?> TryAcquirePlaceAsync(
@@ -56,6 +62,7 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
     /// <inheritdoc/>
     public async Task<IReadOnlyList<LockInfo>> ListAsync(string prefix = "", CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(prefix);
         List<LockInfo> all = [];
         bool isLast = false;
@@ -80,6 +87,7 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         LockSession? session;
         lock (_gate)
         {
@@ -95,6 +103,7 @@ public sealed partial class GraftLocks : IGraftLocks, IAsyncDisposable
 
     private async Task<GraftLock?> TakeAsync(LockKey key, int places, TimeSpan wait, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         LockName.Check(key.Name, "name");
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(places);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(places, LockLimits.PlacesMax);

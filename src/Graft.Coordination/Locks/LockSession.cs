@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft.Coordination;
 
 /// <summary>
@@ -29,7 +31,10 @@ internal sealed class LockSession
     private readonly LockWatch _watch;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, LockClaim> _claims = [];
+    private readonly List<LockClaim> _revoked = [];
     private readonly CancellationTokenSource _over = new();
+    private readonly SynchronizationContext? _simulation = CallerContext.Simulation;
+    private readonly ITimer _expiry;
     private ulong _lastAcknowledgedIndex;
     private long _confirmed;
     private ulong _tickets;
@@ -47,6 +52,7 @@ internal sealed class LockSession
     {
         (_caller, _time, _lease, _id, _lost) = (caller, time, lease, id, lost);
         _watch = new LockWatch(caller, time, id, Find, _over.Token);
+        _expiry = NodeTimer.Create(time, static session => ((LockSession)session!).CheckLease(), this);
     }
 
     /// <summary>Whether the session is open and the lease has not expired by the local clock.</summary>
@@ -86,6 +92,7 @@ internal sealed class LockSession
             _lastAcknowledgedIndex = result.Index.Value,
             _confirmed = sent,
         };
+        session.CheckLease();
         _ = session.KeepAliveAsync();
         return session;
     }
@@ -350,15 +357,8 @@ internal sealed class LockSession
     {
         TimeSpan interval = _lease / 3;
         long tried = _confirmed;
-        while (!Volatile.Read(ref _isOver))
+        while (IsAlive)
         {
-            TimeSpan left = Left;
-            if (left <= TimeSpan.Zero)
-            {
-                End($"The lease expired because the cluster did not respond for {_lease.TotalSeconds:0.#} s.");
-                return;
-            }
-
             TimeSpan next = interval - _time.GetElapsedTime(Math.Max(tried, Volatile.Read(ref _confirmed)));
             if (next <= TimeSpan.Zero)
             {
@@ -367,10 +367,50 @@ internal sealed class LockSession
                 _ = HasClaims && _renewals < RenewalsMax ? RenewAsync() : Task.CompletedTask;
             }
 
-            // Add a millisecond, because timers have millisecond resolution, and a timer that fired early would be
-            // rearmed repeatedly.
-            TimeSpan pause = new[] { left, next, PollInterval }.Min() + TimeSpan.FromMilliseconds(1);
-            await Task.Delay(pause, _time, CancellationToken.None);
+            await Task.Delay(PauseBefore(next), _time, CancellationToken.None);
+        }
+
+        End($"The lease expired because no renewal was acknowledged for {_lease.TotalSeconds:0.#} s.");
+    }
+
+    // Runs on a node thread, because a starved thread pool stops the renewals, and must not also delay the expiry.
+    private void CheckLease()
+    {
+        lock (_gate)
+        {
+            if (IsAlive)
+            {
+                _expiry.Change(PauseBefore(Left), Timeout.InfiniteTimeSpan);
+            }
+            else
+            {
+                RevokeClaims();
+            }
+        }
+    }
+
+    // Adds a millisecond, because timers have millisecond resolution, and a timer that fired early would be rearmed
+    // repeatedly.
+    private TimeSpan PauseBefore(TimeSpan next) =>
+        TimeSpan.FromTicks(Math.Clamp(Math.Min(next.Ticks, Left.Ticks), 0, PollInterval.Ticks))
+        + TimeSpan.FromMilliseconds(1);
+
+    // Requires the lock, so that no caller continues before all tokens are canceled.
+    private void RevokeClaims()
+    {
+        if (_isOver)
+        {
+            return;
+        }
+
+        _isOver = true;
+        _expiry.Dispose();
+        foreach (LockClaim claim in _claims.Values)
+        {
+            _revoked.Add(claim);
+            claim.Lost.Revoke(_simulation, failure =>
+                _lost(1, $"A callback registered for the loss of {claim.Key} threw an exception.", failure)
+            );
         }
     }
 
@@ -407,39 +447,20 @@ internal sealed class LockSession
         LockClaim[] claims;
         lock (_gate)
         {
-            if (_isOver)
-            {
-                return;
-            }
-
-            _isOver = true;
-            claims = [.. _claims.Values];
+            RevokeClaims();
+            claims = [.. _revoked];
+            _revoked.Clear();
         }
 
         _over.Cancel();
         foreach (LockClaim claim in claims)
         {
             claim.End();
-            _ = LoseAsync(claim);
         }
 
         if (reason is not null && claims.Length > 0)
         {
             _lost(claims.Length, reason, null);
-        }
-    }
-
-    // Notify each holder separately, so that one holder's callback can't delay the others.
-    private async Task LoseAsync(LockClaim claim)
-    {
-        await Task.Yield();
-        try
-        {
-            claim.Lose();
-        }
-        catch (AggregateException failure)
-        {
-            _lost(1, $"A callback registered for the loss of {claim.Key} threw an exception.", failure);
         }
     }
 }

@@ -87,6 +87,7 @@ internal sealed class MapStore(GraftCoordination coordination, string name, MapL
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         QueryResult result = await coordination.Caller.QueryAsync(
             MapQueries.Count(name, prefix),
             consistency,

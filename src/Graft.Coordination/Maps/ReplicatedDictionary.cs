@@ -17,17 +17,24 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         TKey key,
         ReadConsistency consistency = default,
         CancellationToken cancellation = default
-    ) =>
-        await store.GetAsync(KeyText<TKey>.Write(key), consistency, cancellation) is { } record
+    )
+    {
+        CallerContext.Leave();
+        return await store.GetAsync(KeyText<TKey>.Write(key), consistency, cancellation) is { } record
             ? Read(key, record)
             : null;
+    }
 
     public async ValueTask<long> SetAsync(
         TKey key,
         TValue value,
         TimeSpan? expiresAfter = null,
         CancellationToken cancellation = default
-    ) => (await WriteAsync(key, value, null, expiresAfter, cancellation)).Version;
+    )
+    {
+        CallerContext.Leave();
+        return (await WriteAsync(key, value, null, expiresAfter, cancellation)).Version;
+    }
 
     public async ValueTask<long?> TrySetAsync(
         TKey key,
@@ -35,10 +42,13 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         long version,
         TimeSpan? expiresAfter = null,
         CancellationToken cancellation = default
-    ) =>
-        await WriteAsync(key, value, version, expiresAfter, cancellation) is { IsDone: true, Version: var next }
+    )
+    {
+        CallerContext.Leave();
+        return await WriteAsync(key, value, version, expiresAfter, cancellation) is { IsDone: true, Version: var next }
             ? next
             : null;
+    }
 
     public async ValueTask<TValue> GetOrAddAsync(
         TKey key,
@@ -47,6 +57,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(make);
         while (true)
         {
@@ -70,6 +81,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(change);
         while (true)
         {
@@ -84,6 +96,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
 
     public async ValueTask<bool> RemoveAsync(TKey key, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         var write = new MapWrite();
         write.Remove(KeyText<TKey>.Write(key), null);
         return (await store.WriteAsync(write, cancellation)).Found > 0;
@@ -91,6 +104,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
 
     public async ValueTask<bool> TryRemoveAsync(TKey key, long version, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
         var write = new MapWrite();
         write.Remove(KeyText<TKey>.Write(key), version);
@@ -102,6 +116,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(batch);
         if (batch.Changes.Count > MapWrite.ChangesMax)
         {
@@ -143,11 +158,18 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         return store.CountAsync(prefix, consistency, cancellation);
     }
 
-    public async IAsyncEnumerable<ReplicatedEntry<TKey, TValue>> ListAsync(
+    public IAsyncEnumerable<ReplicatedEntry<TKey, TValue>> ListAsync(
         string prefix = "",
         string after = "",
         ReadConsistency consistency = default,
-        [EnumeratorCancellation] CancellationToken cancellation = default
+        CancellationToken cancellation = default
+    ) => CallerContext.DetachAsync(ListCoreAsync(prefix, after, consistency, cancellation));
+
+    private async IAsyncEnumerable<ReplicatedEntry<TKey, TValue>> ListCoreAsync(
+        string prefix,
+        string after,
+        ReadConsistency consistency,
+        [EnumeratorCancellation] CancellationToken cancellation
     )
     {
         ArgumentNullException.ThrowIfNull(prefix);
@@ -158,9 +180,14 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         }
     }
 
-    public async IAsyncEnumerable<ReplicatedChange<TKey, TValue>> WatchAsync(
+    public IAsyncEnumerable<ReplicatedChange<TKey, TValue>> WatchAsync(
         string prefix = "",
-        [EnumeratorCancellation] CancellationToken cancellation = default
+        CancellationToken cancellation = default
+    ) => CallerContext.DetachAsync(WatchCoreAsync(prefix, cancellation));
+
+    private async IAsyncEnumerable<ReplicatedChange<TKey, TValue>> WatchCoreAsync(
+        string prefix,
+        [EnumeratorCancellation] CancellationToken cancellation
     )
     {
         ArgumentNullException.ThrowIfNull(prefix);

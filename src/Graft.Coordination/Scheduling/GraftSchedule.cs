@@ -5,6 +5,7 @@ internal sealed class GraftSchedule(GraftCoordination coordination) : IGraftSche
 {
     public async ValueTask<IReadOnlyList<JobStatus>> ListAsync(CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         QueryResult read = await coordination.Caller.QueryAsync(
             SchedulePart.AllJobs,
             ReadConsistency.Linearizable,

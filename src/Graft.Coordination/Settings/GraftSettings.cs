@@ -17,6 +17,7 @@ internal sealed class GraftSettings(GraftCoordination coordination) : IGraftSett
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(values);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(values.Count, MapWrite.ChangesMax, nameof(values));
         var write = new MapWrite();
@@ -36,6 +37,7 @@ internal sealed class GraftSettings(GraftCoordination coordination) : IGraftSett
 
     public async ValueTask<bool> RemoveAsync(string key, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         var write = new MapWrite();
         write.Remove(NormalizeKey(key), null);
         return (await _store.WriteAsync(write, cancellation)).Found > 0;

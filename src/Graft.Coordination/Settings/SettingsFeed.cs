@@ -11,6 +11,7 @@ internal sealed partial class SettingsFeed(GraftSettings settings, SettingsSourc
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        CallerContext.Leave();
         while (!stoppingToken.IsCancellationRequested)
         {
             try

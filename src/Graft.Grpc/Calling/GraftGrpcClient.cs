@@ -67,6 +67,7 @@ public sealed class GraftGrpcClient : IDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         RetryDeadline retry = Begin(timeout);
         if (!await _writePermits.WaitAsync(retry.Left, cancellation))
         {
@@ -123,6 +124,7 @@ public sealed class GraftGrpcClient : IDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         RetryDeadline retry = Begin(timeout);
         var request = new V1.ResolveRequest
         {
@@ -175,6 +177,7 @@ public sealed class GraftGrpcClient : IDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         var request = new V1.ReadRequest
         {
             Query = UnsafeByteOperations.UnsafeWrap(query),

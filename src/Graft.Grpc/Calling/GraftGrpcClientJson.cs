@@ -38,6 +38,7 @@ public static class GraftGrpcClientJson
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(command, JsonSerializerOptions.Web);
         WriteResult written = await client.WriteAsync(bytes, timeout, cancellation);
@@ -67,6 +68,7 @@ public static class GraftGrpcClientJson
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(client);
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(query, JsonSerializerOptions.Web);
         QueryResult result = await client.QueryAsync(bytes, consistency, timeout, cancellation);

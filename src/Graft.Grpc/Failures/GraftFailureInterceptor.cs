@@ -21,6 +21,7 @@ public sealed class GraftFailureInterceptor : Interceptor
         UnaryServerMethod<TRequest, TResponse> continuation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(continuation);
         try
         {
@@ -40,6 +41,7 @@ public sealed class GraftFailureInterceptor : Interceptor
         ServerStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(continuation);
         try
         {
@@ -58,6 +60,7 @@ public sealed class GraftFailureInterceptor : Interceptor
         ClientStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(continuation);
         try
         {
@@ -77,6 +80,7 @@ public sealed class GraftFailureInterceptor : Interceptor
         DuplexStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(continuation);
         try
         {

@@ -83,6 +83,7 @@ public sealed class CallConnection : IAsyncDisposable
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(time);
@@ -178,6 +179,7 @@ public sealed class CallConnection : IAsyncDisposable
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeoutMax);
         if (body.Length > WireLimits.CallBodyBytesMax)
@@ -202,6 +204,7 @@ public sealed class CallConnection : IAsyncDisposable
     /// <summary>Closes the connection. Pending calls fail as if the connection had been lost.</summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         _outbox.Close();
         _dialed.Connection.Abort();
         await _loop;

@@ -75,6 +75,7 @@ public sealed class CallLine : IAsyncDisposable
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         long began = _time.GetTimestamp();
         CallConnection connection;
         try
@@ -111,6 +112,7 @@ public sealed class CallLine : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         Task<CallConnection>? opened;
         lock (_gate)
         {

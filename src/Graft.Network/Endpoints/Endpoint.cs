@@ -118,6 +118,7 @@ public sealed class Endpoint : IAsyncDisposable
     /// <exception cref="ObjectDisposedException">The endpoint is disposed.</exception>
     public async ValueTask StartAsync(CancellationToken ct)
     {
+        CallerContext.Leave();
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _watching ??= Network.Watch(networkEvent => Host.Happened(networkEvent));
         if (Options.Listen is { } address)
@@ -136,7 +137,7 @@ public sealed class Endpoint : IAsyncDisposable
     public Task AcceptAsync(IConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        return _acceptor.AcceptAsync(connection);
+        return CallerContext.Run(() => _acceptor.AcceptAsync(connection));
     }
 
     /// <summary>Calls a node over a connection shared by all calls to that node.</summary>
@@ -312,6 +313,7 @@ public sealed class Endpoint : IAsyncDisposable
     /// </remarks>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         List<Task> tasks;
         lock (_gate)
         {

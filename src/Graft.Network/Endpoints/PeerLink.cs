@@ -206,6 +206,7 @@ public sealed class PeerLink
 
     private async Task RunAsync()
     {
+        CallerContext.Leave();
         try
         {
             var pause = new BackOff(_options.BackOffMin, _options.BackOffMax, _random);

@@ -53,6 +53,7 @@ internal sealed class RpcChannelPool(Endpoint endpoint)
 
     private async Task<CallConnection> OpenAsync(NodeId node)
     {
+        CallerContext.Leave();
         NodeAddress address = endpoint.FindPeer(node)?.Address
             ?? endpoint.FindAddress?.Invoke(node)
             ?? throw new IOException($"The address of {node} is unknown.");

@@ -65,6 +65,7 @@ public static class FoundingWatch
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(network);
         using var waitEnded = new CancellationTokenSource(WaitOf(options), time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(

@@ -45,6 +45,7 @@ public sealed class Roster
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public async Task<MembersView> ListAsync(TimeSpan timeout = default, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         WriteResult listed;
         try
         {
@@ -78,6 +79,7 @@ public sealed class Roster
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
         WriteResult planned;
         try
@@ -119,6 +121,7 @@ public sealed class Roster
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
         WriteResult changed = await _callLeader(CallMethod.ChangeMembers, request.Encode(), timeout, cancellation);
         ImmutableArray<NodeId>.Builder notified = ImmutableArray.CreateBuilder<NodeId>();
@@ -150,12 +153,15 @@ public sealed class Roster
         NodeAddress address,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
-    ) =>
+    )
+    {
+        CallerContext.Leave();
         await ChangeAsync(
             new MembersRequest(MembershipChange.None) { Addresses = [(node, address)] },
             timeout,
             cancellation
         );
+    }
 
     /// <summary>Reports a member's catch-up progress until the member has caught up or cannot do so.</summary>
     /// <param name="node">The member.</param>
@@ -169,9 +175,12 @@ public sealed class Roster
     /// No leader responded in time four times in a row, or the rejection is permanent.
     /// </exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
-    public async IAsyncEnumerable<CatchUpProgress> FollowAsync(
+    public IAsyncEnumerable<CatchUpProgress> FollowAsync(NodeId node, CancellationToken cancellation = default) =>
+        CallerContext.DetachAsync(FollowCoreAsync(node, cancellation));
+
+    private async IAsyncEnumerable<CatchUpProgress> FollowCoreAsync(
         NodeId node,
-        [EnumeratorCancellation] CancellationToken cancellation = default
+        [EnumeratorCancellation] CancellationToken cancellation
     )
     {
         var meter = new CatchUpMeter(_time);
@@ -231,6 +240,7 @@ public sealed class Roster
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         MembersView view = await ListAsync(default, cancellation);
         if (view.Find(outgoing) is null)
         {

@@ -74,6 +74,7 @@ public readonly record struct WriteAttempt
     /// <exception cref="OperationCanceledException">The caller canceled the call.</exception>
     public static async ValueTask<WriteAttempt> OfAsync(string from, ValueTask<CallReply> call)
     {
+        CallerContext.Leave();
         try
         {
             return Read(from, await call);

@@ -75,6 +75,7 @@ public sealed class WriteSession
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         if (Id is not 0 and ulong known)
         {
             return known;

@@ -48,6 +48,7 @@ public sealed class SnapshotFetcher
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(sink);
         var hello = new Hello
         {

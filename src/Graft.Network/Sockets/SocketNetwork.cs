@@ -40,6 +40,7 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
     /// <inheritdoc/>
     public async ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         try
         {
             return await ConnectAsync(address, _options.Tls, cancellation);
@@ -135,6 +136,7 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
     /// <inheritdoc/>
     public async ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         Socket? socket = null;
         try
         {
@@ -263,6 +265,7 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public static async ValueTask<IPAddress> ResolveAsync(string host, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         if (IPAddress.TryParse(host, out IPAddress? ip))
         {
             return ip;

@@ -47,6 +47,7 @@ public sealed class PipeConnection : IConnection
     /// <summary>Completes both pipes.</summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         await _pipe.Input.CompleteAsync();
         await _pipe.Output.CompleteAsync();
     }

@@ -8,6 +8,8 @@ namespace Graft.Network;
 /// </remarks>
 internal abstract class SimulatedThreads : SynchronizationContext
 {
+    protected SimulatedThreads() => CallerContext.Keep(this);
+
     /// <summary>
     /// Whether threads of this process run the work that they trigger inline, after their current step.
     /// </summary>

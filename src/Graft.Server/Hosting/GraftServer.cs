@@ -121,6 +121,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(options);
         options.Validate(hasDisk: false);
         if (options.StateMachine is { } other)
@@ -209,6 +210,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(options);
         options.Validate(hasDisk: seams.Disk is not null);
         var sockets = new SocketNetwork(new SocketNetworkOptions { Tls = options.Tls });
@@ -235,6 +237,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// <summary>Stops the server. Later calls wait for the first one to complete.</summary>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (Interlocked.CompareExchange(ref _stopping, ended.Task, null) is { } stopping)
         {

@@ -36,4 +36,37 @@ public sealed partial class NodeWorld
         );
         _network.IsCalm = false;
     }
+
+    /// <summary>Checks that revoking a leadership token never depends on a thread pool thread.</summary>
+    private async Task CheckBlockedTransferAsync()
+    {
+        if (Members.FirstOrDefault(Leads) is not { Running: { } leader, Process: { } process })
+        {
+            return;
+        }
+
+        CancellationToken held = leader.Group().Leadership;
+        process.IsPoolBlocked = true;
+        process.Start(async () =>
+        {
+            try
+            {
+                await leader.Group().TransferLeadershipAsync(null, _options.ElectionTimeout, CancellationToken.None);
+            }
+            catch (GraftException)
+            {
+                // No other member can lead.
+            }
+        });
+        await DelayAsync(_options.ElectionTimeout * 2);
+        bool isRevoked = held != leader.Group().Leadership;
+
+        // In a simulation, the cancellation is a separate turn, which may be late.
+        await DelayAsync(_options.ElectionTimeout + process.LateMax);
+        _history.Require(
+            held.IsCancellationRequested || !isRevoked,
+            $"a former leader's token must be canceled while its thread pool is blocked ({Describe()})"
+        );
+        process.IsPoolBlocked = false;
+    }
 }

@@ -157,6 +157,7 @@ public sealed partial class NodeWorld
             await subject.ValidateAsync(_history, _loop.Root.Time);
         }
 
+        await CheckBlockedTransferAsync();
         await StopAllAsync();
         CompareDisks();
         await PlayRecoveryAsync();

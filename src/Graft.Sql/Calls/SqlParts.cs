@@ -31,6 +31,7 @@ public static class SqlParts
         Func<ReadOnlyMemory<byte>, bool, ValueTask<WriteResult>> write
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(write);
         if (command.Length > CommandBytesMax)
         {

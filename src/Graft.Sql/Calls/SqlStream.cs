@@ -38,6 +38,7 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);
         byte[] encoded = SqlQueryCodec.Encode(query with { Asker = null });
@@ -60,7 +61,7 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         }
 
         var answer = new RemoteAnswer(ask, AnswerPart.Read(first));
-        return new SqlStream(answer.ReadAsync(CancellationToken.None), read.Applied);
+        return new SqlStream(CallerContext.DetachAsync(answer.ReadAsync(CancellationToken.None)), read.Applied);
     }
 
 #pragma warning disable CS1998 // There is nothing to await.

@@ -68,7 +68,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(query);
         ArgumentNullException.ThrowIfNull(write);
-        return RemoteTransaction.BeginAsync(query, write, options ?? new SqlTransactionOptions(), cancellation);
+        return CallerContext.Run(() =>
+            RemoteTransaction.BeginAsync(query, write, options ?? new SqlTransactionOptions(), cancellation)
+        );
     }
 
     /// <summary>
@@ -93,7 +95,7 @@ public sealed class SqlTransaction : IAsyncDisposable
     public ValueTask<SqlAnswer> ExecuteAsync(SqlRequest request, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _host.ExecuteAsync(request, SqlQuery.AnswerBytesCeiling, cancellation);
+        return CallerContext.Run(() => _host.ExecuteAsync(request, SqlQuery.AnswerBytesCeiling, cancellation));
     }
 
     /// <summary>Runs statements in the transaction, with a limit on the size of the result.</summary>
@@ -112,7 +114,7 @@ public sealed class SqlTransaction : IAsyncDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _host.ExecuteAsync(request, answerBytesMax, cancellation);
+        return CallerContext.Run(() => _host.ExecuteAsync(request, answerBytesMax, cancellation));
     }
 
     /// <summary>
@@ -132,8 +134,9 @@ public sealed class SqlTransaction : IAsyncDisposable
     /// <inheritdoc cref="ExecuteAsync(SqlRequest, CancellationToken)" path="/exception"/>
     public async ValueTask<SqlStream> StreamAsync(SqlRequest request, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
-        return new SqlStream(await _host.StreamAsync(request, cancellation), BeganAt);
+        return new SqlStream(CallerContext.DetachAsync(await _host.StreamAsync(request, cancellation)), BeganAt);
     }
 
     /// <summary>Commits the transaction.</summary>
@@ -164,10 +167,14 @@ public sealed class SqlTransaction : IAsyncDisposable
     public async ValueTask<LogIndex> CommitAsync(
         WriteOptions options = default,
         CancellationToken cancellation = default
-    ) => await _host.CommitAsync(options, cancellation) ?? BeganAt;
+    )
+    {
+        CallerContext.Leave();
+        return await _host.CommitAsync(options, cancellation) ?? BeganAt;
+    }
 
     /// <summary>Rolls back the transaction if it is open.</summary>
-    public ValueTask RollbackAsync() => _host.RollbackAsync();
+    public ValueTask RollbackAsync() => CallerContext.Run(_host.RollbackAsync);
 
     /// <summary>Rolls back the transaction if it is open.</summary>
     public ValueTask DisposeAsync() => RollbackAsync();

@@ -145,6 +145,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
 
     private async Task CheckInBackgroundAsync()
     {
+        CallerContext.Leave();
         try
         {
             using SqliteWorker worker = NewWorker();

@@ -59,6 +59,7 @@ internal sealed class ChangeMaintenance(TimeProvider time) : IDisposable
 
     private async Task RunAsync()
     {
+        CallerContext.Leave();
         if (Interlocked.Exchange(ref _isRunning, 1) == 0)
         {
             try

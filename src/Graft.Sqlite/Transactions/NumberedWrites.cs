@@ -39,6 +39,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         TimeSpan totalTimeout = timeout > TimeSpan.Zero ? timeout : DefaultTimeout;
         long began = time.GetTimestamp();
         UnknownOutcomeException? unknown = null;

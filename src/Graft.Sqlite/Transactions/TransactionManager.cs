@@ -526,6 +526,7 @@ internal sealed class TransactionManager(
 
         async Task EndAsync()
         {
+            CallerContext.Leave();
             await transaction.EndAsync(reason);
 
             // A transaction that is being committed elsewhere is already closed, and the client may never report the

@@ -32,6 +32,7 @@ internal sealed partial class Applier
 
     private async Task AnswerConcurrentlyAsync(PendingRead read)
     {
+        CallerContext.Leave();
         try
         {
             await AnswerAsync(read);

@@ -62,6 +62,10 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="Leadership.LeadingToken"/>
     internal CancellationToken LeadershipToken => _leadership.LeadingToken;
 
+    /// <inheritdoc cref="Leadership.Link"/>
+    internal CancellationTokenSource LinkLeadership(CancellationToken leading, CancellationToken other) =>
+        _leadership.Link(leading, other);
+
     /// <inheritdoc cref="Leadership.BeginningAsync"/>
     internal Task<CancellationToken> LeadAsync(CancellationToken cancellation) =>
         _leadership.BeginningAsync(cancellation);

@@ -29,6 +29,7 @@ internal sealed partial class GroupActor
     /// </summary>
     internal async Task<GroupStatus> GetGroupStatusAsync()
     {
+        CallerContext.Leave();
         try
         {
             return await _inbox.InvokeAsync<GroupStatus>(

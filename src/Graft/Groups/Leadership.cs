@@ -20,8 +20,8 @@ internal sealed class Leadership(
     private static readonly CancellationToken Cancelled = new(canceled: true);
 
     private readonly TakeoverBackoff _takeovers = new();
-    private CancellationTokenSource? _leading;
-    private CancellationTokenSource? _inTouch;
+    private RevocableToken? _leading;
+    private RevocableToken? _inTouch;
     private CancellationTokenSource? _reign;
     private TaskCompletionSource? _begun;
     private string? _stopped;
@@ -47,6 +47,21 @@ internal sealed class Leadership(
     internal CancellationToken LeadingToken => Volatile.Read(ref _leading)?.Token ?? Cancelled;
 
     /// <summary>
+    /// Links a leadership token with another token. The result is canceled in time even if a callback of the
+    /// leadership token blocks. Call at most a few times for each leadership token, which retains the result.
+    /// </summary>
+    internal CancellationTokenSource Link(CancellationToken leading, CancellationToken other)
+    {
+        var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, other);
+        if (Volatile.Read(ref _leading) is { } current && current.Token == leading)
+        {
+            current.Include(linked);
+        }
+
+        return linked;
+    }
+
+    /// <summary>
     /// Whether this node has won an election but has not received responses from a quorum yet. Thread-safe.
     /// </summary>
     internal bool AwaitsFirstToken => _awaitsFirstToken;
@@ -56,6 +71,7 @@ internal sealed class Leadership(
     /// <exception cref="RejectedException">The group has stopped on this node.</exception>
     internal async Task<CancellationToken> BeginningAsync(CancellationToken cancellation)
     {
+        CallerContext.Leave();
         while (true)
         {
             // Get the signal before checking the token, so that leadership gained in between is not missed.
@@ -242,7 +258,7 @@ internal sealed class Leadership(
         Deferral.BeginLeading(now);
         _awaitsFirstToken = true;
         _lastRequested = null;
-        Cancel(ref _leading);
+        Revoke(ref _leading);
         Consider(now);
     }
 
@@ -273,7 +289,7 @@ internal sealed class Leadership(
 
         if (end <= now)
         {
-            Cancel(ref _leading);
+            Revoke(ref _leading);
 
             // A leader that transfers leadership immediately, or that receives responses very slowly, commits without
             // getting a token.
@@ -284,14 +300,14 @@ internal sealed class Leadership(
         }
         else if (_leading is null)
         {
-            Volatile.Write(ref _leading, new CancellationTokenSource());
+            Volatile.Write(ref _leading, new RevocableToken());
             _awaitsFirstToken = false;
             Interlocked.Exchange(ref _begun, null)?.TrySetResult();
         }
     }
 
     /// <summary>Called when this node loses leadership.</summary>
-    internal void End() => Cancel(ref _leading);
+    internal void End() => Revoke(ref _leading);
 
     /// <summary>Called when the group stops on this node.</summary>
     internal void Stop(string reason)
@@ -300,8 +316,8 @@ internal sealed class Leadership(
         _transfer?.TrySetException(new RejectedException(RejectReason.Stopping, reason));
         Volatile.Write(ref _stopped, reason);
         services.Broadcaster.Forget(id);
-        Cancel(ref _leading);
-        Cancel(ref _inTouch);
+        Revoke(ref _leading);
+        Revoke(ref _inTouch);
         Interlocked.Exchange(ref _begun, null)?.TrySetResult();
     }
 
@@ -343,7 +359,11 @@ internal sealed class Leadership(
 
     private void FollowLeader(GroupView before, GroupView after)
     {
-        Cancel(ref _reign);
+        if (Interlocked.Exchange(ref _reign, null) is { } reign)
+        {
+            services.Scheduler.Post(new Cancellation(reign, services.Events));
+        }
+
         services.Broadcaster.Publish(new LeaderChangedEvent(id, after.Leader, after.Term));
         if (before.Role == Role.Leader && after.Role != Role.Leader)
         {
@@ -352,7 +372,7 @@ internal sealed class Leadership(
 
         if (after.Leader is not { } leader)
         {
-            Cancel(ref _inTouch);
+            Revoke(ref _inTouch);
             if (before.Role != Role.Leader)
             {
                 services.Events?.Leaderless(id, after.Term, SilenceOf(before.Leader));
@@ -364,7 +384,7 @@ internal sealed class Leadership(
         meters.Node.LeaderChanges.Count(meters.Tag);
         if (_inTouch is null)
         {
-            Volatile.Write(ref _inTouch, new CancellationTokenSource());
+            Volatile.Write(ref _inTouch, new RevocableToken());
         }
 
         if (after.Role == Role.Leader)
@@ -385,12 +405,10 @@ internal sealed class Leadership(
         return ofNode < silence ? ofNode : silence;
     }
 
-    // Token callbacks are application code, which must never run inside our turn.
-    private void Cancel(ref CancellationTokenSource? source)
+    private void Revoke(ref RevocableToken? token)
     {
-        if (Interlocked.Exchange(ref source, null) is { } ended)
-        {
-            services.Scheduler.Post(new Cancellation(ended, services.Events));
-        }
+        // Clear the field last, so that nobody sees a canceled token here while an earlier copy is still live.
+        token?.Revoke(services.Scheduler.Simulation, thrown => services.Events?.CallbackThrew(thrown));
+        Volatile.Write(ref token, null);
     }
 }

@@ -24,6 +24,7 @@ public sealed class GraftLiveness : IHealthCheck
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         foreach (HostedNode hosted in _nodes)
         {
             if (hosted.Node is { Failed.IsCompleted: true } node && await node.Failed is { } failure)

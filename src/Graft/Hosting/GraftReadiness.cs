@@ -25,6 +25,7 @@ public sealed class GraftReadiness : IHealthCheck
         CancellationToken cancellationToken = default
     )
     {
+        CallerContext.Leave();
         var data = new Dictionary<string, object>(StringComparer.Ordinal);
         string? reason = null;
         string? degradation = null;

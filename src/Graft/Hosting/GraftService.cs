@@ -75,6 +75,7 @@ internal sealed partial class GraftService(
 
     private async Task StopNodeAsync()
     {
+        CallerContext.Leave();
         Cancel(_stop);
         await _starting;
         if (_node is not { } node)
@@ -106,6 +107,7 @@ internal sealed partial class GraftService(
 
     private async Task StartNodeAsync()
     {
+        CallerContext.Leave();
         try
         {
             NodeOptions nodeOptions = options.Value.ToNodeOptions();

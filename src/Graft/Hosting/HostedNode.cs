@@ -61,6 +61,7 @@ public sealed class HostedNode
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public async ValueTask<GraftNode> UntilUpAsync(CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         if (Node is { } up)
         {
             return up;

@@ -56,6 +56,8 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <inheritdoc/>
     public async ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
+
         // Calling WriteAsync would allocate and resume a second async method for each command.
         byte[] bytes = _codec.WriteCommand(command);
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
@@ -65,6 +67,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <inheritdoc/>
     public async ValueTask<WriteResult<TResult>> WriteAsync(TCommand command, CancellationToken cancellation = default)
     {
+        CallerContext.Leave();
         byte[] bytes = _codec.WriteCommand(command);
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
         WriteResult written = await node.Group().WriteCheckedAsync(bytes, cancellation);
@@ -78,6 +81,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         GraftNode node;
         try
         {
@@ -103,6 +107,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(read);
         T result = default!;
         GraftNode node = await _hosted.UntilUpAsync(cancellation);

@@ -86,52 +86,6 @@ public sealed partial class GraftGroup
     /// </summary>
     public string? Divergence => _actor.View.Divergence;
 
-    /// <summary>
-    /// Gets a token that is canceled as soon as this node stops being the leader. If the node is not the leader, the
-    /// token is already canceled.
-    /// </summary>
-    /// <remarks>
-    /// Pass the token to work that only the leader may do. The token is canceled when the node loses contact with a
-    /// quorum or asks another node to take over. Unless this process is paused, that happens before another node gets a
-    /// token. If a quorum responds again or the transfer fails, this property returns a new token. A newly elected
-    /// leader gets a token one round trip after the election. Only then does <see cref="IsLeader"/> become true and
-    /// <see cref="LeadAsync"/> complete.
-    /// </remarks>
-    public CancellationToken Leadership => _actor.LeadershipToken;
-
-    /// <summary>
-    /// Returns the timings needed to maintain a custom leadership lease: how long this node has not heard from another
-    /// leader, and how long a voter refuses to elect another node after hearing from a leader (the shortest such time
-    /// of any node).
-    /// </summary>
-    /// <exception cref="RejectedException">The node has stopped, or the group was deleted.</exception>
-    internal Task<(TimeSpan Leader, TimeSpan Promised)> AskSilenceAsync() => _actor.AskSilenceAsync();
-
-    /// <inheritdoc cref="GroupActor.IsMemberHaltedAsync"/>
-    internal Task<bool> IsMemberHaltedAsync(NodeId member) => _actor.IsMemberHaltedAsync(member);
-
-    /// <summary>Waits until this node is the leader.</summary>
-    /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>
-    /// The current <see cref="Leadership"/> token, which is canceled as soon as the node stops being the leader.
-    /// </returns>
-    /// <exception cref="RejectedException">The node has stopped, or the group was deleted.</exception>
-    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public Task<CancellationToken> LeadAsync(CancellationToken cancellation = default) =>
-        _actor.LeadAsync(cancellation);
-
-    /// <summary>
-    /// Gets a token that is canceled as soon as this node loses contact with a quorum. While the node has no contact,
-    /// the token is already canceled.
-    /// </summary>
-    /// <remarks>
-    /// A node is in contact while leading or following a leader. A leader steps down if a quorum has not responded for
-    /// one election timeout, and a follower abandons the leader after 1.5 election timeouts of silence. So the token is
-    /// canceled within 1.5 election timeouts if the node is partitioned alone, and within three if the node is
-    /// partitioned together with the leader. Once contact is restored, this property returns a new token.
-    /// </remarks>
-    public CancellationToken InTouch => _actor.TouchToken;
-
     /// <summary>Replicates a command through the current leader and returns the state machine's result.</summary>
     /// <remarks>
     /// This is the usual way to write. <see cref="WriteOwnedAsync"/> avoids a copy of the command's bytes.
@@ -420,8 +374,11 @@ public sealed partial class GraftGroup
     /// The session has expired, so the outcome can never be determined. If another node is the leader, this is reported
     /// as an <see cref="UnknownOutcomeException"/>.
     /// </exception>
-    public async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default) =>
-        (await LookUpAsync(write, timeout)).ToWriteResult();
+    public async ValueTask<WriteResult> ResolveAsync(WriteId write, TimeSpan timeout = default)
+    {
+        CallerContext.Leave();
+        return (await LookUpAsync(write, timeout)).ToWriteResult();
+    }
 
     /// <summary>Like <see cref="ResolveAsync"/>, but distinguishes a lost result from an empty one.</summary>
     internal ValueTask<ResolvedWrite> LookUpAsync(WriteId id, TimeSpan timeout) => _actor.ResolveAsync(id, timeout);
@@ -442,6 +399,7 @@ public sealed partial class GraftGroup
     /// </exception>
     public async ValueTask<ulong> OpenSessionAsync(TimeSpan lifetime)
     {
+        CallerContext.Leave();
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(lifetime, TimeSpan.Zero);
         WriteResult opened = await _actor.WriteAsync(
             WriteForm.OpenSession,
@@ -472,8 +430,11 @@ public sealed partial class GraftGroup
     /// The change may have been started and may still complete. Check with
     /// <see cref="Graft.Network.Roster.ListAsync"/>.
     /// </exception>
-    public async Task<LogIndex> ChangeMembersAsync(MembershipChange change, LogIndex? expected = null) =>
-        (await Roster.ChangeAsync(new MembersRequest(change, expected), default, CancellationToken.None)).Index;
+    public async Task<LogIndex> ChangeMembersAsync(MembershipChange change, LogIndex? expected = null)
+    {
+        CallerContext.Leave();
+        return (await Roster.ChangeAsync(new MembersRequest(change, expected), default, CancellationToken.None)).Index;
+    }
 
     /// <summary>
     /// Records a node's address in the log, so that every later leader can reach the node. Can be called repeatedly.
@@ -487,13 +448,16 @@ public sealed partial class GraftGroup
     /// already stores 1,024 addresses.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">The address may or may not have been recorded.</exception>
-    public async ValueTask AnnounceAsync(NodeId node, NodeAddress address) =>
+    public async ValueTask AnnounceAsync(NodeId node, NodeAddress address)
+    {
+        CallerContext.Leave();
         await _actor.WriteAsync(
             WriteForm.Announce,
             AddressBook.Encode(node, address.ToString()),
             default,
             CancellationToken.None
         );
+    }
 
     /// <summary>
     /// Makes all nodes skip an entry at which they have halted, because applying the entry crashed their processes or
@@ -520,7 +484,11 @@ public sealed partial class GraftGroup
         LogIndex entry,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
-    ) => (await _actor.SkipAsync(entry, timeout, cancellation)).Index;
+    )
+    {
+        CallerContext.Leave();
+        return (await _actor.SkipAsync(entry, timeout, cancellation)).Index;
+    }
 
     /// <summary>Transfers leadership to another node (thesis §3.10). Can be called on any node.</summary>
     /// <remarks>
@@ -546,6 +514,7 @@ public sealed partial class GraftGroup
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         WriteResult result = await _leaderRequests.TransferAsync(
             _actor,
             new TransferCall(target),

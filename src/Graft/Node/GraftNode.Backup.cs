@@ -34,6 +34,7 @@ public sealed partial class GraftNode
         CancellationToken cancellation = default
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(destination);
         var backup = new BackupWriter(_runtime, allowStale, readTimeout: default);
         await foreach (ReadOnlyMemory<byte> chunk in backup.ProduceAsync(cancellation))

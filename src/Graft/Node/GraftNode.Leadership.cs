@@ -19,7 +19,7 @@ public sealed partial class GraftNode
     /// </remarks>
     /// <param name="cancellation">Ends the enumeration with an <see cref="OperationCanceledException"/>.</param>
     public IAsyncEnumerable<NodeEvent> WatchAsync(CancellationToken cancellation = default) =>
-        _runtime.Callbacks.Broadcaster.ReadAsync(cancellation);
+        CallerContext.DetachAsync(_runtime.Callbacks.Broadcaster.ReadAsync(cancellation));
 
     /// <summary>
     /// Keeps this node from taking over because of its priority while the application that it hosts is failing. The

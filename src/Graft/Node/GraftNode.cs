@@ -245,6 +245,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </summary>
     public async Task<NodeStatus> StatusAsync()
     {
+        CallerContext.Leave();
         var groups = ImmutableArray.CreateBuilder<GroupStatus>();
         foreach (GroupActor group in _runtime.AllGroups())
         {
@@ -343,6 +344,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// <exception cref="UnknownOutcomeException">In at least one group, the change may have been started.</exception>
     public async Task LeaveAsync(TimeSpan timeout)
     {
+        CallerContext.Leave();
         foreach ((GroupId _, GraftException? failure) in await _leaving.LeaveAllAsync(timeout))
         {
             if (failure is not null)
@@ -371,7 +373,11 @@ public sealed partial class GraftNode : IAsyncDisposable
         GroupId id,
         TimeSpan patience,
         CancellationToken cancellation = default
-    ) => await _reports.QueryAsync(id, Group(id).Members.Members, patience, cancellation);
+    )
+    {
+        CallerContext.Leave();
+        return await _reports.QueryAsync(id, Group(id).Members.Members, patience, cancellation);
+    }
 
     /// <summary>Like <see cref="AskMembersAsync"/> for the default group, but without this node's report.</summary>
     internal Task<MemberReport[]> AskPeersAsync(TimeSpan timeout) =>
@@ -409,6 +415,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// </remarks>
     public async ValueTask DisposeAsync()
     {
+        CallerContext.Leave();
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (Interlocked.CompareExchange(ref _stopped, ended.Task, null) is { } stopping)
         {

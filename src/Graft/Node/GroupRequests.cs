@@ -14,6 +14,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
     /// <summary>Implements <see cref="GraftNode.CreateGroupAsync"/>.</summary>
     internal async Task<GraftGroup> CreateAsync(GroupId id, TimeSpan timeout, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         if (runtime.FindOrCreate(id) is null && runtime.IsDeleted(id))
         {
             throw new RejectedException(
@@ -60,6 +61,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
     /// <summary>Implements <see cref="GraftNode.DeleteGroupAsync"/>.</summary>
     internal async Task DeleteAsync(GroupId id, TimeSpan timeout, CancellationToken cancellation)
     {
+        CallerContext.Leave();
         if (id == GraftNode.DefaultGroup)
         {
             throw new ArgumentException(

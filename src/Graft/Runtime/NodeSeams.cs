@@ -73,7 +73,18 @@ public sealed record NodeSeams
     /// <summary>
     /// Gets the context that runs all of the node's work. If null, the node uses the thread pool and dedicated threads.
     /// </summary>
-    public SynchronizationContext? Context { get; init; }
+    public SynchronizationContext? Context
+    {
+        get;
+        init
+        {
+            field = value;
+            if (value is not null)
+            {
+                CallerContext.Keep(value);
+            }
+        }
+    }
 
     /// <summary>
     /// Gets the factory that creates and owns the node's meter. If null, the meter lives until the node is disposed,

@@ -63,11 +63,14 @@ internal abstract class Actor : IThreadPoolWorkItem
     /// <summary>Called once after a turn has failed, to fail any waiters.</summary>
     private protected virtual void OnFailed(Exception bug) { }
 
+    /// <summary>Queues a turn, which by default must not block.</summary>
+    private protected virtual void Post(NodeScheduler scheduler) => scheduler.PostShort(this);
+
     private void TakeIfIdle()
     {
         if (Interlocked.CompareExchange(ref _isTaken, 1, 0) == 0)
         {
-            _scheduler.PostShort(this);
+            Post(_scheduler);
         }
     }
 }

@@ -20,6 +20,9 @@ internal sealed class NodeScheduler(SynchronizationContext? context)
     /// <summary>Whether all work runs on one externally driven thread.</summary>
     internal bool IsSimulated => context is not null;
 
+    /// <summary>The simulation's context, or null on real threads.</summary>
+    internal SynchronizationContext? Simulation => context;
+
     internal void Post(IThreadPoolWorkItem turn)
     {
         if (context is null)
@@ -56,6 +59,19 @@ internal sealed class NodeScheduler(SynchronizationContext? context)
         else if (!IsHere || !InlineWork.TryAdd(turn))
         {
             PostOwn(turn);
+        }
+    }
+
+    /// <summary>Queues a turn that calls the application and may block, but mustn't wait for the pool.</summary>
+    internal void PostCallback(IThreadPoolWorkItem turn)
+    {
+        if (IsSimulated)
+        {
+            PostShort(turn);
+        }
+        else if (!CallbackThreads.TryStart(turn.Execute))
+        {
+            Post(turn);
         }
     }
 
@@ -100,6 +116,9 @@ internal sealed class NodeScheduler(SynchronizationContext? context)
         try
         {
             SynchronizationContext.SetSynchronizationContext(context);
+
+            // Also hide the caller's task scheduler.
+            using CallerContext.Scope scope = CallerContext.Suspend();
             start();
         }
         finally

@@ -301,6 +301,8 @@ internal sealed partial class NodeEvents : Actor
         }
     }
 
+    private protected override void Post(NodeScheduler scheduler) => scheduler.PostCallback(this);
+
     private static string Since(long omitted) =>
         omitted == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" Similar messages suppressed: {omitted}.");
 

@@ -87,8 +87,11 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     public GraftException? Failure { get; set; }
 
     /// <inheritdoc/>
-    public async ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default) =>
-        (await WriteAsync(command, cancellation)).Answer;
+    public async ValueTask<TResult> ProposeAsync(TCommand command, CancellationToken cancellation = default)
+    {
+        CallerContext.Leave();
+        return (await WriteAsync(command, cancellation)).Answer;
+    }
 
     /// <inheritdoc/>
     public ValueTask<WriteResult<TResult>> WriteAsync(TCommand command, CancellationToken cancellation = default)

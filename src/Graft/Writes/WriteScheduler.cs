@@ -61,6 +61,7 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         Instant deadline = group.Now + (options.Timeout > TimeSpan.Zero ? options.Timeout : group.DefaultTimeout);
         IDisposable turn = await turns.EnterAsync(command, caller, options.Timeout, cancellation);
         RecordTurn(options);

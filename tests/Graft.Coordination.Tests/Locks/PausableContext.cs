@@ -25,6 +25,7 @@ internal sealed class PausableContext(WorldContext world) : SynchronizationConte
     /// <summary>Starts work in this process.</summary>
     internal Task<T> RunAsync<T>(Func<Task<T>> work)
     {
+        CallerContext.Keep(this);
         SynchronizationContext? before = Current;
         SetSynchronizationContext(this);
         try
