@@ -421,7 +421,6 @@ public sealed partial class GraftServer : IAsyncDisposable
             Address = Address,
             Join = [.. node.Join],
             ShouldBootstrap = node.Found,
-            IsWitness = node.JoinAs == MemberKind.Witness,
             Format = (byte)SqlRules.Newest.Number,
             LogProgress = text => Write(Log.WaitsForStartup, text),
         };

@@ -123,6 +123,7 @@ internal sealed class WriteIntake : IResumingGroup
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         while (LacksVoters)
         {
             // Give up early enough for a remote caller to receive the reason.

@@ -56,6 +56,7 @@ internal sealed class ClusterMembership(
         CancellationToken cancellation
     )
     {
+        CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
         var change = new ClusterChange(
             _routes,

@@ -78,9 +78,6 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         init => _shouldBootstrap = _isBootstrapping = value;
     }
 
-    /// <summary>Whether this node joins as a witness, and therefore rejects requests to bootstrap.</summary>
-    internal bool IsWitness { private get; init; }
-
     ClusterId IHelloPolicy.Cluster => default;
 
     Credential? IHelloPolicy.Credential => guard?.Credential;
@@ -515,7 +512,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             return new(new CallReply(CallStatus.Failed, default));
         }
 
-        if (call.ShallFound && IsWitness)
+        if (call.ShallFound && _own.Kind == MemberKind.Witness)
         {
             return new(new CallReply(ReplyStatus.Rejected, default));
         }
