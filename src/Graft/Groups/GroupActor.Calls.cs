@@ -383,5 +383,8 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="Snapshotter.Retake"/>
     internal void SnapshotBroken(EntryId last, Exception cause) =>
-        _inbox.Post(now => _snapshots.Retake(last, cause, now));
+        _inbox.Post(now => _snapshots.Retake(last, cause.Message, now));
+
+    /// <summary>Replaces the newest snapshot, after another process has deleted or replaced its file.</summary>
+    internal void SnapshotLost(string change) => _inbox.Post(now => _snapshots.Retake(_snapshots.Newest, change, now));
 }

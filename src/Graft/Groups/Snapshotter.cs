@@ -210,7 +210,7 @@ internal sealed class Snapshotter
     /// forever.
     /// </summary>
     /// <remarks>Needs no new entry, because the quorum may depend on the follower that is waiting.</remarks>
-    internal void Retake(EntryId last, Exception cause, Instant now)
+    internal void Retake(EntryId last, string cause, Instant now)
     {
         // The follower repeats its request, so a report that can't be handled now needn't be remembered.
         if (last != Newest || IsInProgress || now < _unreadable.RetakeAt)
@@ -222,7 +222,7 @@ internal sealed class Snapshotter
         if (IsInProgress)
         {
             _unreadable = (last, now + RetakePause);
-            ReportNotice($"Snapshot {last} can't be read, so this node is replacing it. {cause.Message}");
+            ReportNotice($"Snapshot {last} can't be read, so this node is replacing it. {cause}");
         }
     }
 

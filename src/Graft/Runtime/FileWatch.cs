@@ -51,7 +51,7 @@ internal sealed class FileWatch(NodeRuntime runtime, WriteAheadLog log, TrackedF
             if (runtime.Find(id) is { } group)
             {
                 first ??= change;
-                group.SnapshotBroken();
+                group.SnapshotLost(change);
             }
         }
 
