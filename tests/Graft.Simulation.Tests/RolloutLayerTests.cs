@@ -1,0 +1,23 @@
+using Graft.Swarm;
+
+namespace Graft.Simulation.Tests;
+
+/// <summary>Runs a few seeds of <c>./swarm --layer rollout</c>.</summary>
+public sealed class RolloutLayerTests
+{
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_rollout_that_watches_only_readiness_loses_no_write(ulong seed) =>
+        Assert.Null(new RolloutLayer().Simulate(seed, null).Failure);
+
+    [Fact]
+    public void A_seed_runs_the_same_way_with_and_without_a_trace()
+    {
+        SeedOutcome first = new RolloutLayer().Simulate(1, null);
+
+        SeedOutcome traced = new RolloutLayer().Simulate(1, static _ => { });
+
+        Assert.Equal(first.Digest, traced.Digest);
+    }
+}

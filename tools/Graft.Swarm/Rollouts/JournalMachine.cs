@@ -1,0 +1,43 @@
+namespace Graft.Swarm;
+
+/// <summary>A state machine whose state is the concatenation of its commands.</summary>
+internal sealed class JournalMachine : IStateMachine
+{
+    private readonly List<byte> _state = [];
+
+    public ValueTask ApplyAsync(CommandBatch batch)
+    {
+        for (int i = 0; i < batch.Count; i++)
+        {
+            _state.AddRange(batch[i].Span);
+        }
+
+        return default;
+    }
+
+    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        new(_state.ToArray());
+
+    public ValueTask<IStateImage> CaptureAsync() => new(new Image([.. _state]));
+
+    public async ValueTask RestoreAsync(Stream image)
+    {
+        _state.Clear();
+        byte[] buffer = new byte[1024];
+        while (await image.ReadAsync(buffer) is > 0 and var read)
+        {
+            _state.AddRange(buffer.AsSpan(0, read));
+        }
+    }
+
+    private sealed class Image(byte[] state) : IStateImage
+    {
+        public ValueTask WriteAsync(Stream image, CancellationToken cancellation)
+        {
+            image.Write(state);
+            return default;
+        }
+
+        public void Dispose() { }
+    }
+}

@@ -1,0 +1,22 @@
+using Graft.Network;
+using Graft.Simulation.Disks;
+using Graft.Simulation.Nodes;
+
+namespace Graft.Swarm;
+
+/// <summary>A machine of the rollout layer.</summary>
+internal sealed class RolloutMachine(string name, MemberKind kind)
+{
+    internal string Name => name;
+
+    internal MemberKind Kind => kind;
+
+    internal NodeAddress Address => new(name, 4001);
+
+    internal required SimulatedDisk Disk { get; set; }
+
+    internal SimulatedProcess? Process { get; set; }
+
+    /// <summary>The node, or null while it is starting or down.</summary>
+    internal GraftNode? Node { get; set; }
+}
