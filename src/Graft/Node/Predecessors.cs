@@ -40,15 +40,19 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         // Another group may have an outdated address for a member of the cluster.
         Membership cluster =
             group == GraftNode.DefaultGroup ? Membership.Empty : runtime.Find(GraftNode.DefaultGroup)!.View.Membership;
-        foreach ((NodeId node, string text) in info.Addresses)
+        foreach (Member member in info.Membership.Members)
         {
+            // If a disk was lost during an earlier replacement, a group may still have the predecessor's predecessor,
+            // whose address was deleted with its removal from the default group.
+            NodeId node = member.Id;
+            bool isAtOwnAddress = info.Addresses.FirstOrDefault(row => row.Node == node).Address is { } text
+                ? NodeAddress.TryParse(text, out NodeAddress address, out _) && address == own
+                : IsReplacing && cluster.Contains(Self);
             if (
                 node != Self
                 && !cluster.Contains(node)
-                && info.Membership.Find(node) is { } member
                 && (member.IsWitness || options.JoinAs != MemberKind.Witness)
-                && NodeAddress.TryParse(text, out NodeAddress address, out _)
-                && address == own
+                && isAtOwnAddress
                 && Update(node, isPredecessor: true)
             )
             {
