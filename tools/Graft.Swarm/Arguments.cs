@@ -8,7 +8,7 @@ internal sealed class Arguments
     internal const string Usage = """
         usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|files|disk|input --seeds N [--from S]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
-                       [--rot] [--effects]
+                       [--rot] [--effects] [--write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
                ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk] [--budget-seeds K]
                        [--budget SECONDS] [--only NAME,...]
@@ -29,6 +29,7 @@ internal sealed class Arguments
           --rot              corrupt stored data in some seeds (log layer)
           --effects          use effects replication in every seed, instead of every fourth (node, sqlite and
                              input layers)
+          --write-lock       like --effects, and run transactions with the write lock in every seed (sqlite layer)
           --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
           --budget SECONDS   start no new seeds after this many seconds
           --minutes M        like --budget, in minutes; without --seeds, run seeds until the time is up
@@ -72,6 +73,15 @@ internal sealed class Arguments
 
     /// <summary>Whether every seed uses effects replication.</summary>
     internal bool ForcesEffects { get; private set; }
+
+    /// <summary>Whether every seed runs interactive transactions with the write lock.</summary>
+    internal bool ForcesWriteLock { get; private set; }
+
+    /// <summary>The options that a replay of a seed needs in order to get the same workload.</summary>
+    internal string[] WorkloadOptions =>
+        ForcesWriteLock ? ["--write-lock"]
+        : ForcesEffects ? ["--effects"]
+        : [];
 
     internal ulong From { get; private set; } = 1;
 
@@ -184,6 +194,10 @@ internal sealed class Arguments
                 case "--effects":
                     arguments.ForcesEffects = true;
                     break;
+                case "--write-lock":
+                    arguments.ForcesEffects = true;
+                    arguments.ForcesWriteLock = true;
+                    break;
                 case "--rot":
                     arguments.AllowsRot = true;
                     break;
@@ -215,6 +229,11 @@ internal sealed class Arguments
 
     private string? FindContradiction(string? layer)
     {
+        if (ForcesWriteLock && layer != "sqlite")
+        {
+            return "--write-lock requires --layer sqlite.";
+        }
+
         if (ForcesEffects && layer is not ("node" or "sqlite" or "input"))
         {
             return "--effects requires --layer node, sqlite or input.";

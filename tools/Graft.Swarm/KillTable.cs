@@ -238,8 +238,7 @@ internal sealed partial class KillTable
             : _arguments.IsFiles ? "files"
             : _arguments.IsDisk ? "disk"
             : "core";
-        string[] effects = _arguments.ForcesEffects ? ["--effects"] : [];
-        return [.. rot, .. effects, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
+        return [.. rot, .. _arguments.WorkloadOptions, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
 
     /// <summary>

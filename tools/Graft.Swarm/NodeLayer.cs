@@ -63,12 +63,17 @@ internal sealed class NodeLayer(
     }
 
     internal override string ReplayCommand(ulong seed) =>
-        CoreLayer.ReplayCommand(name, PlantedBug.Property, seed, simulatedSeconds)
-        + (arguments is { ForcesEffects: true } ? " --effects" : "");
+        string.Join(
+            ' ',
+            [
+                CoreLayer.ReplayCommand(name, PlantedBug.Property, seed, simulatedSeconds),
+                .. arguments?.WorkloadOptions ?? [],
+            ]
+        );
 
-    internal static Subject MakeDatabase(ulong seed, bool usesEffects)
+    internal static Subject MakeDatabase(ulong seed, bool usesEffects, bool forcesWriteLock)
     {
-        if (usesEffects && seed % SubscribersEach == 1)
+        if (usesEffects && !forcesWriteLock && seed % SubscribersEach == 1)
         {
             return SqliteSubject.Make(new ChangeSubscribers());
         }
@@ -78,7 +83,7 @@ internal sealed class NodeLayer(
             : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation
             : EffectsStart.UnderLoad;
         bool upgradesFromPrevious = seed >= PreviousRulesFrom && seed % 2 == 0;
-        return seed % TransactionsEach == 0
+        return forcesWriteLock || seed % TransactionsEach == 0
             ? SqliteSubject.Make(new OpenTransactions { UsesLock = usesEffects }, effects)
             : SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
     }

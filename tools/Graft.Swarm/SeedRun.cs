@@ -33,7 +33,7 @@ internal sealed class SeedRun
                 ? new NodeLayer(
                     "sqlite",
                     arguments.Seconds,
-                    seed => NodeLayer.MakeDatabase(seed, arguments.UsesEffects(seed)),
+                    seed => NodeLayer.MakeDatabase(seed, arguments.UsesEffects(seed), arguments.ForcesWriteLock),
                     arguments
                 )
             : arguments.IsProgram
