@@ -6,11 +6,11 @@ namespace Graft.Swarm;
 internal sealed class Arguments
 {
     internal const string Usage = """
-        usage: ./swarm [-p:PlantedBug=NAME] --layer core|log|node|sqlite|program|files|disk|input --seeds N [--from S]
+        usage: ./swarm [-p:PlantedBug=NAME] --layer LAYER --seeds N [--from S]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                        [--rot] [--effects] [--write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk] [--budget-seeds K]
+               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk|rollout] [--budget-seeds K]
                        [--budget SECONDS] [--only NAME,...]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
@@ -21,6 +21,7 @@ internal sealed class Arguments
                                program  complete nodes with applications that write their own SQLite file
                                files    replicated directories on a model of the file system
                                disk     complete SQL nodes on small disks, which must keep accepting writes
+                               rollout  complete nodes that are restarted, wiped and replaced whenever all are ready
                                input    generated SQL on three databases, compared with plain SQLite
           --seeds N          number of seeds to run
           --from S           the first seed (default: 1)
@@ -64,6 +65,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate SQL nodes on disks of a fixed capacity.</summary>
     internal bool IsDisk { get; private set; }
+
+    /// <summary>Whether to simulate an unattended operator.</summary>
+    internal bool IsRollout { get; private set; }
 
     /// <summary>Whether to run generated SQL inputs and compare the results with plain SQLite.</summary>
     internal bool IsInput { get; private set; }
@@ -136,13 +140,14 @@ internal sealed class Arguments
                     layer = value;
                     problem = value is not null
                         ? null
-                        : "--layer requires a value: core, log, node, sqlite, program, files, disk or input.";
+                        : "--layer requires a value: core, log, node, sqlite, program, files, disk, rollout or input.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
                     arguments.IsProgram = value == "program";
                     arguments.IsFiles = value == "files";
                     arguments.IsDisk = value == "disk";
+                    arguments.IsRollout = value == "rollout";
                     arguments.IsInput = value == "input";
                     i++;
                     break;
@@ -241,9 +246,9 @@ internal sealed class Arguments
 
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk"
+            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "rollout"
                 ? null
-                : "With --kill-table, --layer must be core, log, node, sqlite, program, files or disk, "
+                : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk or rollout, "
                     + $"but was '{layer}'.";
         }
 
@@ -255,9 +260,9 @@ internal sealed class Arguments
 
         return layer switch
         {
-            null => "--layer is required. Choose core, log, node, sqlite, program, files, disk or input.",
-            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "input") =>
-                $"--layer must be core, log, node, sqlite, program, files, disk or input, but was '{layer}'.",
+            null => "--layer is required. Choose core, log, node, sqlite, program, files, disk, rollout or input.",
+            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "rollout" or "input") =>
+                $"--layer must be core, log, node, sqlite, program, files, disk, rollout or input, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,

@@ -42,7 +42,9 @@ internal sealed partial class KillTable
         string[] lists = Lists(arguments);
         Bug[] bugs =
         [
-            .. lists.SelectMany(list => ReadBugs(root, list)).Where(bug => bug.NeedsFiniteDisk == arguments.IsDisk),
+            .. lists
+                .SelectMany(list => ReadBugs(root, list))
+                .Where(bug => bug.NeedsFiniteDisk == arguments.IsDisk && bug.NeedsRollout == arguments.IsRollout),
         ];
         if (arguments.Only is { } only)
         {
@@ -237,6 +239,7 @@ internal sealed partial class KillTable
             : _arguments.IsProgram ? "program"
             : _arguments.IsFiles ? "files"
             : _arguments.IsDisk ? "disk"
+            : _arguments.IsRollout ? "rollout"
             : "core";
         return [.. rot, .. _arguments.WorkloadOptions, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
@@ -298,7 +301,7 @@ internal sealed partial class KillTable
                 "src/Graft.Client/Planted.cs",
                 "src/Graft.Storage/Planted.Snapshots.cs",
             ]
-        : arguments.IsDisk ? ["src/Graft/Planted.cs"]
+        : arguments.IsDisk || arguments.IsRollout ? ["src/Graft/Planted.cs"]
         : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
         : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs"]
@@ -336,5 +339,7 @@ internal sealed partial class KillTable
     internal readonly record struct Bug(string Project, string Name, string Exhibit)
     {
         internal bool NeedsFiniteDisk => Exhibit == "disk-space.md";
+
+        internal bool NeedsRollout => Exhibit is "node.md, R12" or "node.md, R13";
     }
 }
