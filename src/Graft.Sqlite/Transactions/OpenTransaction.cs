@@ -326,7 +326,7 @@ internal sealed class OpenTransaction(
     internal async ValueTask EndAsync(SqlFailure? reason = null)
     {
         WriteLock?.Release();
-        Task lockTask = _callLock.WaitAsync(CancellationToken.None);
+        Task lockTask = EnterAsync();
         if (reason is not null && !lockTask.IsCompleted)
         {
             // Without a step budget, the running call might never return.
@@ -360,6 +360,9 @@ internal sealed class OpenTransaction(
         {
             _callLock.Release();
         }
+
+        // A timed wait for the semaphore's own task would complete on the thread pool, outside a simulation.
+        async Task EnterAsync() => await _callLock.WaitAsync(CancellationToken.None);
     }
 
     /// <summary>Records the transaction's outcome and releases the unused rowids.</summary>
