@@ -119,7 +119,10 @@ internal static class SqliteSubject
             start == EffectsStart.AtCreation ? "effects from the first entry" : "switch to effects under load"
         )
         {
-            IsConflict = static answer => SqlAnswerCodec.FindFailure(answer) is { Code: ResultCode.BusySnapshot },
+            // The age limit has the same code, but a jump of the wall clock exceeds it without any concurrent write.
+            IsConflict = static answer =>
+                SqlAnswerCodec.FindFailure(answer) is { Code: ResultCode.BusySnapshot } failure
+                && failure.Message != SqlErrors.Standard.TransactionTooOld(TransactionReplay.AgeMax.TotalMinutes),
         };
 
         // The first entry of a new cluster also agrees on the engine. Any other switch changes nothing that SQL sees,
