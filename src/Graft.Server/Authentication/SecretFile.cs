@@ -16,6 +16,7 @@ internal sealed class SecretFile
     private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(1);
 
     private readonly string _path;
+    private readonly bool _isPipe;
     private readonly TimeProvider _time;
     private long _readAt;
     private readonly Action<string>? _log;
@@ -35,7 +36,10 @@ internal sealed class SecretFile
         (_path, _time, _log, _readAt) = (path, time, log, time.GetTimestamp());
         try
         {
-            _bytes = File.ReadAllBytes(path);
+            using FileStream file = File.OpenRead(path);
+            using var bytes = new MemoryStream();
+            file.CopyTo(bytes);
+            (_bytes, _isPipe) = (bytes.ToArray(), !file.CanSeek);
             _content = Parse(_bytes);
             if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead))
             {
@@ -114,7 +118,8 @@ internal sealed class SecretFile
     {
         lock (_gate)
         {
-            if (allowsCached && _time.GetElapsedTime(_readAt) < Freshness)
+            // A pipe can be read only once.
+            if (_isPipe || (allowsCached && _time.GetElapsedTime(_readAt) < Freshness))
             {
                 return _content;
             }

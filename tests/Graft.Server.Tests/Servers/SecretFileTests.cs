@@ -1,3 +1,4 @@
+using System.IO.Pipes;
 using Graft.Network;
 
 namespace Graft.Server.Tests;
@@ -110,6 +111,22 @@ public sealed class SecretFileTests : IDisposable
         _ = new SecretFile(_path, _time, _told.Add);
 
         Assert.Contains("chmod 600", Assert.Single(_told), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_secret_from_a_pipe_is_not_reported_as_unusable()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires /proc.");
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.In);
+        using (var writer = new AnonymousPipeClientStream(PipeDirection.Out, pipe.ClientSafePipeHandle))
+        {
+            writer.Write(System.Text.Encoding.ASCII.GetBytes(Old));
+        }
+
+        var file = new SecretFile($"/proc/self/fd/{(uint)pipe.SafePipeHandle.DangerousGetHandle()}", _time);
+
+        Assert.Null(file.FindProblem());
+        Assert.Equal(Credential.SecretId(Old), file.Own.Name);
     }
 
     private SecretFile Open(string content)
