@@ -94,6 +94,26 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    public void A_witness_that_restarts_with_Peers_joins_no_further_group() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            GraftNode first = await world.StartAsync("a");
+            await world.StartAsync("b", "a");
+            await first.CreateGroupAsync(Second, default, CancellationToken.None);
+            world.Configure = static (_, options) => options.JoinAs = MemberKind.Witness;
+            await world.StartAsync("c", "a");
+            await world.StopAsync("c");
+            UsePeers(world, Three);
+            world.Configure += static (_, options) => options.JoinAs = MemberKind.Witness;
+
+            await world.StartAsync("c");
+            await UntilReadyAsync(world);
+
+            Assert.Equal(2, first.Group(Second).Members.Members.Length);
+        });
+
+    [Fact]
     public void A_live_member_whose_recorded_address_is_reused_stays() =>
         MemoryCluster.Play(async world =>
         {

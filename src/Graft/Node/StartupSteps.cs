@@ -106,13 +106,15 @@ internal sealed class StartupSteps(
     private bool IsVoter(GroupActor group) =>
         group.View is { Leader: not null } view && view.Membership.IsVoter(runtime.Identity.Node);
 
-    // A witness among Peers joins every group. Any other witness joins only the groups of its predecessor.
+    // A new witness among Peers joins every group. Any other witness keeps its own groups, or its predecessor's.
     private async Task JoinAsWitnessAsync(GroupActor first, IReadOnlyCollection<GroupId> groups)
     {
         List<GroupId> wanted = [];
         foreach (GroupId id in groups)
         {
-            switch (options.Peers.Count > 0 ? true : await HasPredecessorAsync(first, id))
+            bool isMember = runtime.Find(id)?.View.Membership.Contains(runtime.Identity.Node) == true;
+            bool isWanted = options.Peers.Count > 0 && (isNewNode || predecessors.IsReplacing || isMember);
+            switch (isWanted ? true : await HasPredecessorAsync(first, id))
             {
                 case null:
                     return;
