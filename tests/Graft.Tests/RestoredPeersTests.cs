@@ -33,6 +33,30 @@ public sealed class RestoredPeersTests
         });
 
     [Fact]
+    public void An_inspection_does_not_count_as_a_start() =>
+        MemoryCluster.Play(async world =>
+        {
+            byte[] backup = await BackUpAsync(await world.StartAsync("old"));
+            foreach (string name in Three)
+            {
+                Restore(world, name, backup);
+                _ = ClusterRecovery.Inspect(world.Disks[name]);
+                _ = ClusterRecovery.Plan([world.Disks[name]]);
+            }
+
+            UsePeers(world, Three);
+            GraftNode[] nodes = await StartAllAsync(world, Three);
+
+            Assert.Single(nodes.Select(static node => node.Cluster).Distinct());
+            foreach (string name in Three)
+            {
+                await world.StopAsync(name);
+                _ = ClusterRecovery.Inspect(world.Disks[name]);
+                Assert.Empty(new RestoredDirectory(world.Disks[name]).UnusedBackup);
+            }
+        });
+
+    [Fact]
     public void Different_backups_are_refused() =>
         MemoryCluster.Play(async world =>
         {

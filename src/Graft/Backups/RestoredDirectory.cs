@@ -8,19 +8,21 @@ namespace Graft;
 /// <summary>Records the backup that a data directory came from, so that restored peers form one cluster.</summary>
 internal sealed class RestoredDirectory(IDisk disk)
 {
-    // Two lines: the node ID that the restore generated, and the description of the backup.
+    // Two lines: the node ID that the restore generated, and the description of the backup. An inspection adds a
+    // third line with its incarnation.
     internal const string File = "restored-from";
     private const string Discarding = "restore-discarded";
     private const int BytesMax = 512;
 
     /// <summary>Identifies the backup that this node's cluster was restored from. Empty if there is none.</summary>
-    internal string Backup => Read() is [_, var backup] ? backup : "";
+    internal string Backup => Read() is [_, var backup, ..] ? backup : "";
 
     /// <summary>The <see cref="Backup"/> if no node has run on the restored data yet; otherwise empty.</summary>
     /// <remarks>The restore is the first incarnation. Older releases count their starts too.</remarks>
     internal string UnusedBackup =>
-        Read() is [var node, var backup]
-        && LogTools.Describe(disk) is { IsIntact: true, Incarnation: 1, Node: { } id }
+        Read() is [var node, var backup, ..] lines
+        && LogTools.Describe(disk) is { IsIntact: true, Node: { } id } listing
+        && listing.Incarnation == UnusedIncarnation(lines)
         && id.ToString() == node
             ? backup
             : "";
@@ -36,6 +38,16 @@ internal sealed class RestoredDirectory(IDisk disk)
                 )
             )
         );
+
+    /// <summary>Keeps a restore unused, although an inspection has opened its log. Call with the log open.</summary>
+    internal void RecordInspection(Incarnation incarnation)
+    {
+        if (Read() is [var node, var backup, ..] lines && incarnation.Value == UnusedIncarnation(lines) + 1)
+        {
+            string text = string.Create(CultureInfo.InvariantCulture, $"{node}\n{backup}\n{incarnation.Value}");
+            disk.ReplaceRootFile(File, Encoding.UTF8.GetBytes(text));
+        }
+    }
 
     /// <summary>Deletes the restored data, because a peer has started a cluster from the same backup.</summary>
     /// <exception cref="StorageRefusedException">Another process is using the directory.</exception>
@@ -64,6 +76,9 @@ internal sealed class RestoredDirectory(IDisk disk)
             disk.DeleteRootFile(Discarding);
         }
     }
+
+    private static uint UnusedIncarnation(string[] lines) =>
+        lines is [_, _, var text] && uint.TryParse(text, CultureInfo.InvariantCulture, out uint value) ? value : 1;
 
     private IDisposable Lock() => DirectoryIdentity.Lock(disk, "a restored node");
 

@@ -55,6 +55,7 @@ public static class ClusterRecovery
     public static ImmutableArray<SurvivorState> Inspect(IDisk disk)
     {
         using WriteAheadLog log = Open(disk, out SnapshotStore snapshots, out NodeIdentity identity);
+        new RestoredDirectory(disk).RecordInspection(log.Incarnation);
         ImmutableArray<SurvivorState> states =
         [
             .. log.Recovery.Groups.Select(group => Survivor.Of(identity, group, snapshots).State),
@@ -217,6 +218,7 @@ public static class ClusterRecovery
     private static List<RecoveryPlan.Copy> ListCopies(IDisk disk, int position)
     {
         using WriteAheadLog log = Open(disk, out SnapshotStore snapshots, out NodeIdentity identity);
+        new RestoredDirectory(disk).RecordInspection(log.Incarnation);
         List<RecoveryPlan.Copy> copies = [];
         foreach (RecoveredGroup group in log.Recovery.Groups)
         {
