@@ -154,6 +154,23 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    public void A_restart_does_not_end_the_wait_for_a_lost_member() =>
+        MemoryCluster.Play(async world =>
+        {
+            NodeId lost = (await StartPeersAsync(world))[2].Id;
+            await world.StopAsync("c");
+            UsePeers(world, "a", "b", "d");
+            await world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await world.StopAsync("d");
+
+            GraftNode node = await world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+
+            Assert.Contains($"member remove {lost}", (await node.StatusAsync()).Explain(), StringComparison.Ordinal);
+        });
+
+    [Fact]
     public void A_restarted_node_is_ready_only_once_it_has_caught_up_in_every_group() =>
         MemoryCluster.Play(async world =>
         {

@@ -90,7 +90,8 @@ public sealed partial class GraftNode : IAsyncDisposable
         {
             Predecessors = predecessors,
         };
-        var formation = new FormationGate(seams.Disk);
+        var gate = new FormationGate(seams.Disk);
+        var check = new VoterCheckMarker(seams.Disk);
         _removals = new NodeRemovals(runtime, seams.Disk);
         (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
@@ -109,7 +110,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             stopping
         )
         {
-            Startup = new(runtime, network.Endpoint, options, formation, predecessors, Handle, isNewNode, stopping)
+            Startup = new(runtime, network.Endpoint, options, gate, predecessors, check, Handle, isNewNode, stopping)
             {
                 Listed = new ListedNodes(seams.Disk, options),
             },

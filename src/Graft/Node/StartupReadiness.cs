@@ -13,6 +13,7 @@ internal sealed class StartupReadiness(
     NodeOptions options,
     FormationGate formation,
     Predecessors predecessors,
+    VoterCheckMarker voterCheck,
     bool isNewNode
 )
 {
@@ -50,12 +51,12 @@ internal sealed class StartupReadiness(
     /// another address, where it can't identify its predecessor.
     /// </summary>
     internal bool NeedsVoterCheck =>
-        isNewNode
-        && _surplus is not null
+        _surplus is not null
         && options.Peers.Count > 0
         && Default?.Membership is { } members
         && members.IsVoter(Self)
-        && members.Members.Length > options.ExpectedPeers;
+        && members.Members.Length > options.ExpectedPeers
+        && (isNewNode || voterCheck.Exists());
 
     private NodeId Self => runtime.Identity.Node;
 

@@ -14,6 +14,7 @@ internal sealed class StartupSteps(
     NodeOptions options,
     FormationGate formation,
     Predecessors predecessors,
+    VoterCheckMarker voterCheck,
     Func<GroupActor, GraftGroup> handle,
     bool isNewNode,
     CancellationToken stopping
@@ -23,7 +24,8 @@ internal sealed class StartupSteps(
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    internal StartupReadiness Readiness { get; } = new(runtime, options, formation, predecessors, isNewNode);
+    internal StartupReadiness Readiness { get; } =
+        new(runtime, options, formation, predecessors, voterCheck, isNewNode);
 
     internal FormationGate Formation => formation;
 
@@ -52,10 +54,15 @@ internal sealed class StartupSteps(
                 if (Readiness.Pending is null)
                 {
                     predecessors.End();
+                    voterCheck.Delete();
                     if (!formation.IsForming && Listed.Awaited is null)
                     {
                         return;
                     }
+                }
+                else if (!predecessors.IsReplacing && Readiness.NeedsVoterCheck)
+                {
+                    voterCheck.Create();
                 }
 
                 if (Readiness.NeedsGroupList && IsVoter(first) && await queryGroups(first, stopping) is { } groups)
