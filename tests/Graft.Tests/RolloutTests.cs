@@ -42,6 +42,27 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    public void A_group_that_only_the_first_node_hosts_does_not_block_its_start() =>
+        MemoryCluster.Play(async world =>
+        {
+            UsePeers(world, Three);
+            world.Others = static (name, _) => name == "a" ? new TestMachine() : null;
+            world.Configure += static (name, options) =>
+            {
+                if (name == "a")
+                {
+                    options.Groups.Add(Second);
+                }
+            };
+
+            GraftNode first = (await StartAllAsync(world, Three))[0];
+            await UntilReadyAsync(world);
+
+            Assert.Equal(NodeOrigin.Founded, first.Origin);
+            await first.Group(Second).WriteAsync("x"u8.ToArray(), default, CancellationToken.None);
+        });
+
+    [Fact]
     public void A_cluster_that_has_formed_can_shrink() =>
         MemoryCluster.Play(async world =>
         {

@@ -45,6 +45,9 @@ internal sealed class FormationGate(IDisk disk)
 
     internal bool Admits(Membership members) => members.IncomingVoters.Length >= VotersMin;
 
+    /// <summary>Whether a group can get enough voters without the given number of nodes.</summary>
+    internal bool CanFormWithout(int nodes) => _expected - nodes >= VotersMin;
+
     internal string Explain(GroupId group) =>
         $"The cluster is new, and {group} accepts no writes until {VotersMin} of the {_expected} expected nodes are "
         + "voters. Start the other nodes, or check their logs.";

@@ -24,6 +24,35 @@ internal static class MemberQueries
         return attempt.Result is { } result ? MembersView.TryRead(result.Answer.Span) : null;
     }
 
+    /// <summary>Returns whether the node hosts the group.</summary>
+    internal static async Task<bool?> TryCheckHostsAsync(
+        this Endpoint endpoint,
+        NodeId node,
+        GroupId group,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            CallReply reply = await endpoint.CallAsync(
+                node,
+                CallMethod.Describe,
+                group,
+                default,
+                Timeout,
+                hops: 0,
+                cancellationToken
+            );
+            return reply.Status != ReplyStatus.Rejected
+                || !FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+                || failure.Reason != RejectReason.NoSuchGroup;
+        }
+        catch (CallException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns the node's own view of the group.</summary>
     internal static async Task<GroupInfo?> TryDescribeAsync(
         this Endpoint endpoint,

@@ -24,6 +24,9 @@ internal sealed class StartupSteps(
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    // The default group's latest configuration, and the time by which its members should have started their groups.
+    private (LogIndex Index, Instant At) _settled = (LogIndex.Zero, Instant.Never);
+
     internal StartupReadiness Readiness { get; } =
         new(runtime, options, formation, predecessors, voterCheck, isNewNode);
 
@@ -45,7 +48,7 @@ internal sealed class StartupSteps(
         {
             try
             {
-                if (formation.IsForming && Readiness.ListGroups().All(HasFormed))
+                if (formation.IsForming && (Readiness.ListGroups().All(HasFormed) || await RestLackHostsAsync(first)))
                 {
                     formation.Open();
                 }
@@ -109,6 +112,38 @@ internal sealed class StartupSteps(
         runtime.Find(id) is { HasReplayed: true, View: var view }
         && formation.Admits(view.Membership)
         && view.Applied >= view.MembershipIndex;
+
+    // Whether every group that has not formed is hosted by too few nodes to ever form. A silent node counts as a host.
+    private async Task<bool> RestLackHostsAsync(GroupActor first)
+    {
+        GroupView view = first.View;
+        if (_settled.Index != view.MembershipIndex)
+        {
+            _settled = (view.MembershipIndex, runtime.Clock.Now + NetworkEvent.StartupGrace);
+        }
+
+        if (!HasFormed(first.Id) || runtime.Clock.Now < _settled.At)
+        {
+            return false;
+        }
+
+        NodeId[] voters = view.Membership.IncomingVoters.ToArray();
+        foreach (GroupId id in Readiness.ListGroups().Where(each => !HasFormed(each)).ToArray())
+        {
+            int absent = 0;
+            foreach (NodeId voter in voters.Where(each => each != runtime.Identity.Node))
+            {
+                absent += await endpoint.TryCheckHostsAsync(voter, id, stopping) is false ? 1 : 0;
+            }
+
+            if (formation.CanFormWithout(absent))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private bool IsVoter(GroupActor group) =>
         group.View is { Leader: not null } view && view.Membership.IsVoter(runtime.Identity.Node);
