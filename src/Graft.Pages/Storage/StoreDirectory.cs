@@ -27,8 +27,10 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
 
     internal IDiskFile Open(string name)
     {
+        // On overlayfs, opening for writing can change the inode (Linux's overlayfs.rst, "Inode properties").
+        IDiskFile file = disk.Open(PathOf(name), DiskAccess.ReadWrite);
         Track(name);
-        return disk.Open(PathOf(name), DiskAccess.ReadWrite);
+        return file;
     }
 
     /// <summary>Creates a file, waiting for space if necessary.</summary>
