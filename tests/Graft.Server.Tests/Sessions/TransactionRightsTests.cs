@@ -122,13 +122,13 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
     [Fact]
     public async Task Conflict_counts_name_only_tables_that_the_user_may_read()
     {
-        await MakeAsync("secret");
-        await cluster.SetAsync("bob", "read:secret_2");
+        await MakeAsync("salary");
+        await cluster.SetAsync("bob", "read:salary_2");
         HttpCaller client = cluster.First.Client;
         (string, string) root = SecuredServer.Basic("root");
         string begun = await client.AskAsync(HttpMethod.Post, "/api/v1/transactions", "", headers: root);
         string path = $"tx={JsonNode.Parse(begun[4..])!["transaction"]}";
-        const string Insert = """["SELECT count(*) FROM secret", "INSERT INTO secret VALUES (1)"]""";
+        const string Insert = """["SELECT count(*) FROM salary", "INSERT INTO salary VALUES (1)"]""";
         await client.AskAsync(HttpMethod.Post, $"/db/request?{path}", Insert, headers: root);
         await client.AskAsync(HttpMethod.Post, "/db/request", Insert, headers: root);
 
@@ -140,16 +140,16 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
 
         const string Status = "/status?key=store.transactions.conflicts_by_table";
         Assert.Contains(
-            "\"secret\":1",
+            "\"salary\":1",
             await client.AskAsync(HttpMethod.Get, Status, null, headers: root),
             StringComparison.Ordinal
         );
         (string, string) bob = SecuredServer.Basic("bob");
         string told = await client.AskAsync(HttpMethod.Get, Status, null, headers: bob);
         Assert.Contains("\"others\":", told, StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", told, StringComparison.Ordinal);
+        Assert.DoesNotContain("salary", told, StringComparison.Ordinal);
         Assert.DoesNotContain(
-            "secret",
+            "salary",
             await client.AskAsync(HttpMethod.Get, "/metrics", null, headers: bob),
             StringComparison.Ordinal
         );
