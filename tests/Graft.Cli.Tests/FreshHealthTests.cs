@@ -112,6 +112,19 @@ public sealed class FreshHealthTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_check_waits_for_the_report_of_a_starting_voter()
+    {
+        _cluster.Report = static vitals => vitals;
+        await _cluster.StartAsync();
+        int remaining = 6;
+        _cluster.Report = vitals => Interlocked.Decrement(ref remaining) >= 0 ? new NodeVitals() : vitals;
+
+        string result = await _cluster.RunAsync("status", "--check", "--timeout", HangLimit.Argument);
+
+        Assert.DoesNotMatch("still starting", result);
+    }
+
+    [Fact]
     public async Task The_API_does_not_repeat_an_outdated_report()
     {
         _cluster.Report = static vitals => vitals;

@@ -58,7 +58,16 @@ internal static class HealthQuery
         bool requiresGroups = false
     )
     {
-        MemberHealth vitals = await HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck, lagTimeout);
+        // A server votes, and graft bootstrap returns, shortly before the server can report its health.
+        MemberHealth vitals = await PendingQuorum.WaitAsync(
+            run,
+            () => HealthReports.QueryAsync(run, view, cancellation, isThorough: isCheck, lagTimeout),
+            found =>
+                isCheck
+                && !found.IsIncomplete
+                && view.Members.Any(each => each.Member.IsVoter && EvidenceRules.IsStarting(found.Find(each.Node))),
+            cancellation
+        );
 
         // Listing the groups requires a quorum. Report the outage instead of waiting for the list.
         // With a silent member, the view is outdated, and the caller starts over.

@@ -23,6 +23,9 @@ internal static class EvidenceRules
 
     private const string Retry = "check again; if this persists, check the network and the nodes' logs";
 
+    /// <summary>Returns whether a report has only the library's facts, because its server isn't up yet.</summary>
+    internal static bool IsStarting(NodeVitals? vitals) => vitals is { Version: "" } && vitals.Facts != FactSet.Empty;
+
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
     {
         if (facts.Default.View is null && !facts.HearsLeader)
@@ -69,10 +72,8 @@ internal static class EvidenceRules
             member is { IsUp: true, Member.IsVoter: true }
             && unverified.Exists(group => group.Unverified.Contains(member.Id))
         );
-
-        // Until a server is up, its report has only the library's facts.
         ClusterFacts.Report? starting = facts.Reports.Find(static each =>
-            each is { Member.Member.IsVoter: true, Vitals.Version: "" } && each.Vitals.Facts != FactSet.Empty
+            each.Member.Member.IsVoter && IsStarting(each.Vitals)
         );
         return facts.Default.View is null ? "the leader didn't report the members' progress"
             : unreported.Count > 0 ? $"no health report from {MemberText.Names(unreported)}"
