@@ -22,7 +22,8 @@ public sealed class FileSegmentTests : IDisposable
         Assert.Empty(_calls.Made);
         log.Flush();
 
-        Assert.Equal([nameof(_calls.Write), nameof(_calls.Flush)], _calls.Made);
+        // The last call checks that the segment is still in the data directory.
+        Assert.Equal([nameof(_calls.Write), nameof(_calls.Flush), nameof(_calls.Exists)], _calls.Made);
     }
 
     [Fact]
