@@ -191,7 +191,12 @@ internal sealed class BucketFailures(BucketUrl url, string credentials)
             ? (
                 ArchiveError.Refused,
                 "Access denied. The credentials must have permission to list, read, write and delete "
-                    + $"objects in {url}. "
+                    + $"objects in {url}"
+                    + (
+                        url.Encryption is null or "AES256"
+                            ? ". If the bucket's policy requires SSE-KMS, add kms-key=… to the archive URL. "
+                            : ", and to use the KMS key. "
+                    )
                     + status
             )
             : (ArchiveError.Failed, $"{Host} returned an error. {response.Message} {status}");

@@ -305,6 +305,8 @@ internal sealed class BucketStore : IArchiveStore
 #pragma warning restore CA5351
             UseChunkEncoding = false,
             ContentType = "application/octet-stream",
+            ServerSideEncryptionMethod = _url.Encryption is { } method ? new ServerSideEncryptionMethod(method) : null,
+            ServerSideEncryptionKeyManagementServiceKeyId = _url.KmsKey,
         };
         try
         {

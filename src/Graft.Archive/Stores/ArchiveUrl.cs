@@ -9,7 +9,7 @@ internal abstract partial record ArchiveUrl
 {
     private const string S3 = "s3://";
 
-    private static readonly string[] Known = ["region", "endpoint", "credentials", "addressing"];
+    private static readonly string[] Known = ["region", "endpoint", "credentials", "addressing", "sse", "kms-key"];
 
     /// <summary>Parses a location entered by a user.</summary>
     /// <returns>
@@ -46,14 +46,16 @@ internal abstract partial record ArchiveUrl
             if (pair.Length != 2 || pair[1].Length == 0 || !Known.Contains(pair[0], StringComparer.Ordinal))
             {
                 error =
-                    $"'{text}' has an invalid option '{option}'. Expected region=…, endpoint=…, credentials=… or "
-                    + "addressing=….";
+                    $"'{text}' has an invalid option '{option}'. Expected region=…, endpoint=…, credentials=…, "
+                    + "addressing=…, sse=… or kms-key=….";
                 return null;
             }
 
             options[pair[0]] = Uri.UnescapeDataString(pair[1]);
         }
 
+        string? kmsKey = options.GetValueOrDefault("kms-key");
+        string? encryption = options.GetValueOrDefault("sse") ?? (kmsKey is null ? null : "aws:kms");
         error =
             !Bucket().IsMatch(path[0]) ? $"'{text}' has no valid bucket name. Expected s3://BUCKET/PREFIX."
             : !Prefix().IsMatch(prefix)
@@ -63,6 +65,11 @@ internal abstract partial record ArchiveUrl
                     + "username or password."
             : options.GetValueOrDefault("addressing") is not (null or "path" or "virtual")
                 ? "The addressing style is not valid. Expected addressing=path or addressing=virtual."
+            : encryption is not (null or "AES256" or "aws:kms" or "aws:kms:dsse")
+                ? "The server-side encryption is not valid. Expected sse=aws:kms, sse=aws:kms:dsse or sse=AES256."
+            : kmsKey is not null && encryption == "AES256" ? "sse=AES256 uses no KMS key. Remove sse or kms-key."
+            : kmsKey.AsSpan().ContainsAnyExceptInRange('!', '~')
+                ? "The KMS key is not valid. Expected kms-key= with a key ID, an alias or an ARN."
             : null;
         return error is null
             ? new BucketUrl(
@@ -74,6 +81,8 @@ internal abstract partial record ArchiveUrl
             )
             {
                 IsVirtualHosted = options.TryGetValue("addressing", out string? style) ? style == "virtual" : null,
+                Encryption = encryption,
+                KmsKey = kmsKey,
             }
             : null;
     }
@@ -121,6 +130,12 @@ internal sealed record BucketUrl(string Bucket, string Prefix, string? Region, s
     /// Whether requests name the bucket in the host name instead of the path. Null to choose automatically.
     /// </summary>
     internal bool? IsVirtualHosted { get; init; }
+
+    /// <summary>The <c>x-amz-server-side-encryption</c> header of uploads, or null for the bucket's default.</summary>
+    internal string? Encryption { get; init; }
+
+    /// <summary>The <c>x-amz-server-side-encryption-aws-kms-key-id</c> header of uploads, or null for none.</summary>
+    internal string? KmsKey { get; init; }
 
     public override string ToString() => Prefix.Length == 0 ? $"s3://{Bucket}" : $"s3://{Bucket}/{Prefix}";
 }

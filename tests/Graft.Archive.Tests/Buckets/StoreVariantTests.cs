@@ -39,6 +39,34 @@ public sealed class StoreVariantTests
     }
 
     [Theory]
+    [InlineData("", "")]
+    [InlineData("&sse=AES256", "AES256")]
+    [InlineData("&sse=aws:kms", "aws:kms")]
+    [InlineData("&kms-key=arn:aws:kms:eu-central-1:1:key/k", "aws:kms arn:aws:kms:eu-central-1:1:key/k")]
+    [InlineData("&sse=aws:kms:dsse&kms-key=alias/k", "aws:kms:dsse alias/k")]
+    public async Task Only_uploads_and_their_retries_have_the_encryption_headers(string options, string expected)
+    {
+        var storage = new ScriptedStorage(static request =>
+            IsConditional(request) ? Error(501, "NotImplemented") : Accept(request)
+        );
+        var url = (BucketUrl)ArchiveUrl.Parse($"s3://acme?endpoint={ScriptedStorage.Endpoint}{options}", out _)!;
+        using BucketStore store = Open(storage, url);
+
+        Assert.Equal(PutOutcome.Stored, await store.PutAsync("a", Content, Sample.Token));
+
+        Assert.All(storage.Requests, request =>
+        {
+            IEnumerable<string> values = request
+                .Headers.Where(static header =>
+                    header.Key.StartsWith("x-amz-server-side-encryption", StringComparison.Ordinal)
+                )
+                .OrderBy(static header => header.Key.Length)
+                .SelectMany(static header => header.Value);
+            Assert.Equal(request.Method == HttpMethod.Put ? expected : "", string.Join(' ', values));
+        });
+    }
+
+    [Theory]
     [InlineData(501, "NotImplemented")]
     [InlineData(400, "InvalidArgument")]
     public async Task A_rejected_condition_is_not_sent_again(int status, string code)

@@ -29,6 +29,9 @@ public sealed class ArchiveUrlTests
     [InlineData("s3://acme?region=", "has an invalid option 'region='")]
     [InlineData("s3://acme?endpoint=127.0.0.1:9000", "https://HOST:PORT")]
     [InlineData("s3://acme?endpoint=http://user:secret@host", "https://HOST:PORT")]
+    [InlineData("s3://acme?sse=kms", "sse=aws:kms")]
+    [InlineData("s3://acme?sse=AES256&kms-key=k", "uses no KMS key")]
+    [InlineData("s3://acme?kms-key=a%0Ab", "a key ID")]
     public void An_invalid_URL_is_rejected_with_advice(string text, string advice)
     {
         Assert.Null(ArchiveUrl.Parse(text, out string? complaint));
