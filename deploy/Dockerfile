@@ -3,6 +3,9 @@
 #   ./package deb && docker build -t graft -f deploy/Dockerfile artifacts/packages
 FROM debian:12-slim
 
+RUN groupadd --system --gid 999 graft \
+ && useradd --system --uid 999 --gid 999 --home-dir /var/lib/graft --no-create-home --shell /usr/sbin/nologin graft
+
 COPY graft_*_amd64.deb /tmp/
 # Slim images exclude /usr/share/doc, where the package has its third-party notices.
 RUN apt-get update \
@@ -10,8 +13,8 @@ RUN apt-get update \
     ca-certificates /tmp/graft_*_amd64.deb \
  && rm -rf /tmp/graft_*_amd64.deb /var/lib/apt/lists/*
 
-# The package has created the graft user and its home directory.
-USER graft
+# Kubernetes can verify runAsNonRoot only for a numeric user. The package has created the home directory.
+USER 999:999
 WORKDIR /var/lib/graft
 VOLUME /var/lib/graft
 EXPOSE 8080

@@ -58,7 +58,8 @@ spec:
     metadata:
       labels: { app: graft }
     spec:
-      terminationGracePeriodSeconds: 30
+      # The limit of the preStop hook, plus 30 seconds for the node to stop.
+      terminationGracePeriodSeconds: 630
       # Service links would create environment variables that begin with GRAFT_, like Graft's settings.
       enableServiceLinks: false
       securityContext:
@@ -89,7 +90,9 @@ spec:
                 --allow-host graft-client --allow-host "graft-client.$NAMESPACE" --allow-host "graft-client.$NAMESPACE.svc" \
                 --allow-host "graft-client.$NAMESPACE.svc.cluster.local" \
                 --cluster graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080 \
-                --secret-file /secret/secret
+                --secret-file /secret/secret "$@"
+            # The shell's $0. Any further items are passed to graft start.
+            - graft
           # All but the namespace and the delay also apply to the CLI: kubectl exec graft-0 -- graft status
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -102,6 +105,21 @@ spec:
             #tls - { name: GRAFT_KEY, value: /tls/tls.key }
           ports:
             - { name: graft, containerPort: 8080 }
+          # Kubernetes replaces a pod even while one with a lower ordinal is down. This hook keeps the node running
+          # until the cluster can spare it (exit code 8 means "not yet"), unless there is no quorum left to protect.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - timeout
+                  - "600"
+                  - /bin/sh
+                  - -c
+                  - |
+                    while :; do
+                      graft status --can-restart "$HOSTNAME" --wait 5s
+                      [ $? = 8 ] && graft status || exit 0
+                    done
           # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
             httpGet:

@@ -18,8 +18,40 @@ storageClass: ""
 
 cpu: 100m
 memory: 256Mi
-# Large requests and responses can use up to 1 GiB in total.
 memoryLimit: 2Gi
+# A node's memory budget, such as 1536Mi (docs/operations/memory.md). Leave empty to use memoryLimit. A lower budget
+# leaves room for commands that run in the pod, such as graft restore.
+memoryBudget: ""
+
+# Continuous backup (docs/operations/continuous-backup.md).
+archive:
+  # Such as s3://acme/graft?region=eu-central-1, or a directory on a shared volume in extraVolumes.
+  url: ""
+  # The retention period.
+  days: 30
+  # A Secret whose key 'key' contains the encryption key. Keep a copy outside of Kubernetes.
+  keySecretName: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. To use the service account's IAM role instead, add
+  # credentials=machine to the URL.
+  credentialsSecretName: ""
+
+serviceAccount:
+  create: false
+  # Defaults to the release's name if create is true, and otherwise to the namespace's default account.
+  name: ""
+  # Such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
+# How long a terminating pod waits until the cluster can spare it. There is no wait with 0, or with fewer than three
+# replicas.
+restartWaitSeconds: 600
+
+# Additional arguments of graft start, such as [--webhook-host, hooks.example.org].
+extraArgs: []
+# Additional items for the nodes' env, volumes and volumeMounts, in the format of a pod specification.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local

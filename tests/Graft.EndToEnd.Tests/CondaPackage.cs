@@ -26,7 +26,7 @@ internal static class CondaPackage
 
         // Install to a temporary directory, so that the next run cannot mistake an interrupted install for a complete
         // one.
-        string begun = $"{kept}.{Environment.ProcessId}";
+        string begun = $"{kept}.{Path.GetRandomFileName()}";
         string[] arguments =
         [
             "create",
@@ -69,7 +69,7 @@ internal static class CondaPackage
         }
         catch (IOException) when (Directory.Exists(kept))
         {
-            // Another run installed it first.
+            // Another test or run installed it first.
             Directory.Delete(begun, recursive: true);
         }
 

@@ -127,56 +127,15 @@ public sealed class DeployTests : IDisposable
     }
 
     [Fact]
-    public void The_chart_matches_the_manifests_and_bootstraps_on_install()
+    public void The_units_can_write_to_the_documented_archive_directory()
     {
-        Assert.Equal(Resources(Read("kubernetes.yaml")), Resources(Chart.RenderAll()));
+        string page = File.ReadAllText(Path.Join(SourceTree.Root, "docs", "operations", "continuous-backup.md"));
+        string writable = Word(Read("graft.service"), "ReadWritePaths=-");
 
-        // For TLS, uncomment the lines that begin with #tls.
-        Assert.Equal(
-            Resources(Read("kubernetes.yaml").Replace("#tls ", "", StringComparison.Ordinal)),
-            Resources(Chart.RenderAll(("tlsSecretName", "graft-tls")))
-        );
+        Assert.Contains($"graft archive {writable}\n", page, StringComparison.Ordinal);
 
-        k8s.Models.V1Job job = KubernetesYaml.Deserialize<k8s.Models.V1Job>(
-            Chart.Render("bootstrap.yaml", isInstall: true),
-            strict: true
-        );
-        k8s.Models.V1Container founder = Assert.Single(job.Spec.Template.Spec.Containers);
-        Assert.Equal(
-            [
-                "graft",
-                "bootstrap",
-                "--cluster",
-                "graft-0.graft:8080,graft-1.graft:8080,graft-2.graft:8080",
-                "--secret-file",
-                "/secret/secret",
-                "--timeout",
-                "24h",
-            ],
-            founder.Command
-        );
-        Assert.Equal("", Chart.Render("bootstrap.yaml", isInstall: false).Trim());
-
-        // Argo CD treats every sync as an install, and a Job is immutable.
-        Assert.Equal("BeforeHookCreation", job.Metadata.Annotations["argocd.argoproj.io/hook-delete-policy"]);
-        string secured = Chart.Render("bootstrap.yaml", isInstall: true, ("tlsSecretName", "graft-tls"));
-        Assert.Equal(
-            "GRAFT_CA",
-            Assert
-                .Single(
-                    KubernetesYaml
-                        .Deserialize<k8s.Models.V1Job>(secured, strict: true)
-                        .Spec.Template.Spec.Containers[0]
-                        .Env
-                )
-                .Name
-        );
-        Assert.Contains(
-            "--cluster graft-0.graft:8080 \\\n",
-            Chart.Render("nodes.yaml", isInstall: false, ("replicas", "1"), ("storageClass", "fast")),
-            StringComparison.Ordinal
-        );
-        Assert.DoesNotContain("{{", Chart.Render("NOTES.txt", isInstall: true), StringComparison.Ordinal);
+        // This level protects only /usr, /etc and the boot directories (systemd.exec).
+        Assert.Equal("full", Word(Read("program.service"), "ProtectSystem="));
     }
 
     [Fact]
@@ -195,14 +154,13 @@ public sealed class DeployTests : IDisposable
 
         string directory = $"/var/lib/{Word(unit, "StateDirectory=")}";
         Assert.Equal(
-            (Word(unit, "User="), directory, directory),
+            ("999:999", directory, directory),
             (Word(image, "USER "), Word(image, "WORKDIR "), Word(image, "VOLUME "))
         );
-        Assert.Contains(
-            $"--home-dir {directory} --no-create-home --shell /usr/sbin/nologin {Word(image, "USER ")}\n",
-            Read("postinst"),
-            StringComparison.Ordinal
-        );
+        string user = $"--home-dir {directory} --no-create-home --shell /usr/sbin/nologin {Word(unit, "User=")}\n";
+        Assert.Contains(user, Read("postinst"), StringComparison.Ordinal);
+        Assert.Contains($"--uid 999 --gid 999 {user}", image, StringComparison.Ordinal);
+        Assert.Contains("\"User\":\"999:999\"", Read("../package"), StringComparison.Ordinal);
         Assert.Equal($"[\"{Path.GetFileName(Word(unit, "ExecStart="))}\"]", Word(image, "ENTRYPOINT "));
 
         string port = Word(image, "EXPOSE ");
@@ -233,11 +191,6 @@ public sealed class DeployTests : IDisposable
     }
 
     private static string Read(string file) => File.ReadAllText(Path.Join(SourceTree.Root, "deploy", file));
-
-    private static IEnumerable<string> Resources(string manifests) =>
-        KubernetesYaml
-            .LoadAllFromString(manifests, typeMap: null, strict: true)
-            .Select(static each => KubernetesJson.Serialize(each));
 
     // Returns the text after a prefix at the start of a line, up to the next space.
     private static string Word(string text, string before) =>

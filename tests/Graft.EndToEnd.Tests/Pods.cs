@@ -3,12 +3,13 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Graft.NodeProcess;
 using Graft.Testing;
-using YamlDotNet.RepresentationModel;
+using k8s;
+using k8s.Models;
 
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>
-/// Runs the pods of deploy/kubernetes.yaml as local processes, using the manifest's command. Only names and paths
+/// Runs the pods of Kubernetes manifests as local processes, with their commands and environment. Only names and paths
 /// differ: pod names become local addresses, and volumes become directories.
 /// </summary>
 internal sealed partial class Pods : IAsyncDisposable
@@ -26,22 +27,21 @@ internal sealed partial class Pods : IAsyncDisposable
     private readonly Process?[] _running = new Process?[Count];
     private readonly int[] _starts = new int[Count];
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
-    private readonly string _command;
+    private readonly List<Process> _commands = [];
+    private readonly List<object> _resources;
+    private readonly V1PodSpec _node;
 
-    internal Pods()
+    /// <param name="manifests">The manifests, or null for deploy/kubernetes.yaml without its stop delay.</param>
+    internal Pods(string? manifests = null)
     {
-        var manifests = new YamlStream();
-        manifests.Load(new StringReader(File.ReadAllText(Path.Join(SourceTree.Root, "deploy", "kubernetes.yaml"))));
-        YamlNode container = Assert
-            .Single(manifests.Documents, static each => $"{each.RootNode["kind"]}" == "StatefulSet")
-            .RootNode["spec"]["template"]["spec"]["containers"][0];
-        Assert.Equal(["/bin/sh", "-c"], ((YamlSequenceNode)container["command"]).Select(static word => $"{word}"));
-        _command = $"{Assert.Single((YamlSequenceNode)container["args"])}";
-        File.WriteAllText(SecretFile, Secret);
+        manifests ??= File.ReadAllText(Path.Join(SourceTree.Root, "deploy", "kubernetes.yaml"))
+            .Replace("GRAFT_STOP_DELAY, value: 5s", "GRAFT_STOP_DELAY, value: 0s", StringComparison.Ordinal);
+        _resources = KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true);
+        _node = _resources.OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        CreateSecret("graft", "secret", Secret);
         File.WriteAllText(PathOf("graft"), $"#!/bin/sh\nexec {GraftCommand.InShell} \"$@\"\n");
         if (!OperatingSystem.IsWindows())
         {
-            File.SetUnixFileMode(SecretFile, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             File.SetUnixFileMode(
                 PathOf("graft"),
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
@@ -65,7 +65,7 @@ internal sealed partial class Pods : IAsyncDisposable
                 .Select(static file => $"{Path.GetFileName(file)}:\n{File.ReadAllText(file)}")
         );
 
-    internal string SecretFile => PathOf("secret");
+    internal string SecretFile => PathOf("secrets/graft/secret");
 
     internal string AddressOf(int pod) => _addresses[pod];
 
@@ -74,23 +74,32 @@ internal sealed partial class Pods : IAsyncDisposable
     /// <summary>Starts a pod on its volume without waiting for readiness.</summary>
     internal void Start(int pod)
     {
-        string local = _command
-            .Replace("\"$HOSTNAME.graft.$NAMESPACE.svc:8080\"", _addresses[pod], StringComparison.Ordinal)
-            .Replace("0.0.0.0:8080", _addresses[pod], StringComparison.Ordinal)
-            .Replace(" /data ", $" '{VolumeOf(pod)}' ", StringComparison.Ordinal)
-            .Replace("/secret/secret", $"'{SecretFile}'", StringComparison.Ordinal);
-        local = PodName().Replace(local, match => _addresses[match.Groups["number"].Value[0] - '0']);
-        Assert.DoesNotContain(":8080", local, StringComparison.Ordinal);
+        V1Container container = _node.Containers[0];
         _starts[pod]++;
-        var start = new ProcessStartInfo("/bin/sh", ["-c", $"exec >'{LogOf(pod)}' 2>&1\n{local}"])
+        _running[pod] = Process.Start(Prepare(pod, _node, [.. container.Command, .. container.Args], LogOf(pod)));
+    }
+
+    /// <summary>Sets a key of a Kubernetes Secret.</summary>
+    internal void CreateSecret(string name, string key, string value)
+    {
+        string file = Path.Join(Directory.CreateDirectory(PathOf($"secrets/{name}")).FullName, key);
+        File.WriteAllText(file, value);
+        if (!OperatingSystem.IsWindows())
         {
-            UseShellExecute = false,
-        };
-        start.Environment["PATH"] = $"{_root}:{Environment.GetEnvironmentVariable("PATH")}";
-        start.Environment["HOSTNAME"] = $"graft-{pod}";
-        start.Environment["NAMESPACE"] = "default";
-        start.Environment["GRAFT_CONFIG"] = "none";
-        _running[pod] = Process.Start(start);
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.GroupRead);
+        }
+    }
+
+    /// <summary>Runs a shell command that must succeed, as <c>kubectl exec</c> does, and returns its output.</summary>
+    internal Task<string> ExecAsync(int pod, string line) => ExecAsync(pod, _node, ["sh", "-c", line]);
+
+    internal Task<string> RunPreStopHookAsync(int pod) =>
+        ExecAsync(pod, _node, _node.Containers[0].Lifecycle.PreStop.Exec.Command);
+
+    internal Task<string> RunJobAsync()
+    {
+        V1PodSpec job = _resources.OfType<V1Job>().Single().Spec.Template.Spec;
+        return ExecAsync(0, job, job.Containers[0].Command);
     }
 
     /// <summary>Sends SIGTERM and waits for the exit, as Kubernetes does when it deletes a pod.</summary>
@@ -171,7 +180,7 @@ internal sealed partial class Pods : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (Process process in _running.OfType<Process>())
+        foreach (Process process in _running.OfType<Process>().Concat(_commands))
         {
             if (!process.HasExited)
             {
@@ -185,6 +194,64 @@ internal sealed partial class Pods : IAsyncDisposable
         _http.Dispose();
         _bound.Dispose();
         Directory.Delete(_root, recursive: true);
+    }
+
+    private ProcessStartInfo Prepare(int pod, V1PodSpec spec, IEnumerable<string> command, string log)
+    {
+        V1Container container = Assert.Single(spec.Containers);
+        var start = new ProcessStartInfo(
+            "/bin/sh",
+            ["-c", "exec \"$@\" >>\"$0\" 2>&1", log, .. command.Select(Localize)]
+        )
+        {
+            WorkingDirectory = _root,
+        };
+        start.Environment["PATH"] = $"{_root}:{Environment.GetEnvironmentVariable("PATH")}";
+        start.Environment["HOSTNAME"] = $"graft-{pod}";
+        start.Environment["GRAFT_CONFIG"] = "none";
+        foreach (V1EnvFromSource source in container.EnvFrom ?? [])
+        {
+            foreach (string file in Directory.GetFiles(PathOf($"secrets/{source.SecretRef.Name}")))
+            {
+                start.Environment[Path.GetFileName(file)] = File.ReadAllText(file);
+            }
+        }
+
+        foreach (V1EnvVar variable in container.Env ?? [])
+        {
+            start.Environment[variable.Name] =
+                variable.ValueFrom?.FieldRef.FieldPath == "metadata.namespace" ? "default" : Localize(variable.Value);
+        }
+
+        return start;
+
+        string Localize(string text)
+        {
+            string local = MountPoint()
+                .Replace(text, match =>
+                    DirectoryOf(container.VolumeMounts.Single(each => each.MountPath == match.Value))
+                )
+                .Replace("$HOSTNAME.graft.$NAMESPACE.svc:8080", _addresses[pod], StringComparison.Ordinal)
+                .Replace("0.0.0.0:8080", _addresses[pod], StringComparison.Ordinal);
+            local = PodName().Replace(local, match => _addresses[match.Groups["number"].Value[0] - '0']);
+            Assert.DoesNotContain(":8080", local, StringComparison.Ordinal);
+            return local;
+        }
+
+        string DirectoryOf(V1VolumeMount mount) =>
+            mount.Name == "data"
+                ? VolumeOf(pod)
+                : PathOf($"secrets/{spec.Volumes.Single(each => each.Name == mount.Name).Secret.SecretName}");
+    }
+
+    private async Task<string> ExecAsync(int pod, V1PodSpec spec, IEnumerable<string> command)
+    {
+        string log = PathOf($"command-{_commands.Count}.log");
+        Process process = Process.Start(Prepare(pod, spec, command, log))!;
+        _commands.Add(process);
+        await process.WaitForExitAsync(Bound);
+        Assert.True(process.ExitCode == 0, $"The command of {log} exited with {process.ExitCode}.\n{Said}");
+        return await File.ReadAllTextAsync(log, Bound);
     }
 
     private string PathOf(string name) => Path.Join(_root, name);
@@ -203,6 +270,9 @@ internal sealed partial class Pods : IAsyncDisposable
 
         return line.Groups["id"].Value;
     }
+
+    [GeneratedRegex("(?<=^| )/(?!bin/)[a-z-]+", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    private static partial Regex MountPoint();
 
     [GeneratedRegex(@"graft-(?<number>\d)\.graft:8080", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex PodName();

@@ -16,6 +16,11 @@ spec:
       labels: { app: {{ .Release.Name }}-bootstrap }
     spec:
       restartPolicy: OnFailure
+      {{- $account := .Values.serviceAccount | default dict }}
+      {{- if or $account.create $account.name }}
+      # The service account may provide the image pull secrets.
+      serviceAccountName: {{ $account.name | default .Release.Name | quote }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

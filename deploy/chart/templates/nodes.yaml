@@ -1,3 +1,13 @@
+{{- /* helm upgrade --reuse-values omits the values that the installed chart didn't have. */}}
+{{- $archive := .Values.archive | default dict }}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- $wait := hasKey .Values "restartWaitSeconds" | ternary .Values.restartWaitSeconds 600 | int }}
+{{- if lt (int .Values.replicas) 3 }}
+{{- $wait = 0 }}
+{{- end }}
+{{- if and (not $archive.url) (or $archive.keySecretName $archive.credentialsSecretName) }}
+{{- fail "archive.keySecretName and archive.credentialsSecretName require archive.url" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,7 +23,11 @@ spec:
     metadata:
       labels: { app: {{ .Release.Name }} }
     spec:
-      terminationGracePeriodSeconds: 30
+      {{- if or $account.create $account.name }}
+      serviceAccountName: {{ $account.name | default .Release.Name | quote }}
+      {{- end }}
+      # The limit of the preStop hook, plus 30 seconds for the node to stop.
+      terminationGracePeriodSeconds: {{ add $wait 30 }}
       # Service links would create environment variables that begin with GRAFT_, like Graft's settings.
       enableServiceLinks: false
       securityContext:
@@ -44,7 +58,12 @@ spec:
                 --allow-host {{ .Release.Name }}-client --allow-host "{{ .Release.Name }}-client.$NAMESPACE" --allow-host "{{ .Release.Name }}-client.$NAMESPACE.svc" \
                 --allow-host "{{ .Release.Name }}-client.$NAMESPACE.svc.{{ .Values.clusterDomain }}" \
                 --cluster {{ include "graft.cluster" . }} \
-                --secret-file /secret/secret
+                --secret-file /secret/secret "$@"
+            # The shell's $0. Any further items are passed to graft start.
+            - graft
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
           # All but the namespace and the delay also apply to the CLI: kubectl exec {{ .Release.Name }}-0 -- graft status
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -57,8 +76,42 @@ spec:
             - { name: GRAFT_CERT, value: /tls/tls.crt }
             - { name: GRAFT_KEY, value: /tls/tls.key }
             {{- end }}
+            {{- with .Values.memoryBudget }}
+            - { name: GRAFT_MEMORY, value: {{ printf "%sB" (trimSuffix "B" .) | quote }} }
+            {{- end }}
+            {{- if $archive.url }}
+            - { name: GRAFT_ARCHIVE, value: {{ quote $archive.url }} }
+            - { name: GRAFT_ARCHIVE_DAYS, value: {{ $archive.days | default 30 | quote }} }
+            {{- end }}
+            {{- if $archive.keySecretName }}
+            - { name: GRAFT_ARCHIVE_KEY, value: /archive-key/key }
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with $archive.credentialsSecretName }}
+          envFrom:
+            - secretRef: { name: {{ quote . }} }
+          {{- end }}
           ports:
             - { name: graft, containerPort: 8080 }
+          {{- if $wait }}
+          # Kubernetes replaces a pod even while one with a lower ordinal is down. This hook keeps the node running
+          # until the cluster can spare it (exit code 8 means "not yet"), unless there is no quorum left to protect.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - timeout
+                  - "{{ $wait }}"
+                  - /bin/sh
+                  - -c
+                  - |
+                    while :; do
+                      graft status --can-restart "$HOSTNAME" --wait 5s
+                      [ $? = 8 ] && graft status || exit 0
+                    done
+          {{- end }}
           # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
             httpGet:
@@ -93,6 +146,12 @@ spec:
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
             - { name: tmp, mountPath: /tmp }
+            {{- if $archive.keySecretName }}
+            - { name: archive-key, mountPath: /archive-key, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: secret
           secret: { secretName: {{ .Values.secretName }}, defaultMode: 0440 }
@@ -102,6 +161,13 @@ spec:
         {{- end }}
         - name: tmp
           emptyDir: {}
+        {{- with $archive.keySecretName }}
+        - name: archive-key
+          secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
