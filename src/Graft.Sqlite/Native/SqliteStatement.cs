@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Graft.Sqlite;
 
 /// <summary>A prepared statement. Like its connection, it must be used from one thread at a time.</summary>
@@ -8,12 +10,20 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
 
     private readonly SqliteLibrary _library = connection.Library;
     private nint _handle = handle;
+    private byte[]? _parameterNames;
 
     /// <summary>The number of result columns; zero if the statement returns no rows.</summary>
     internal int ColumnCount => _library.ColumnCount(_handle);
 
     /// <summary>The number of parameters, which is the highest parameter index.</summary>
     internal int ParameterCount => _library.ParameterCount(_handle);
+
+    /// <summary>
+    /// The parameters' names in order, each without its prefix character and followed by a NUL. A positional
+    /// parameter's name is empty.
+    /// </summary>
+    /// <remarks>The names are kept, because SQLite finds each one with a linear search.</remarks>
+    internal ReadOnlyMemory<byte> ParameterNames => _parameterNames ??= ReadParameterNames();
 
     /// <summary>
     /// Whether the statement makes no direct change to the database. <c>BEGIN</c>, <c>ATTACH</c> and settings also
@@ -110,13 +120,6 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
         while (StepOrThrow()) { }
 
         Reset();
-    }
-
-    /// <summary>Returns a parameter's name without its prefix character; empty if it is unnamed.</summary>
-    internal ReadOnlySpan<byte> ParameterName(int position)
-    {
-        ReadOnlySpan<byte> name = SqliteLibrary.Span(_library.ParameterName(_handle, position));
-        return name.IsEmpty || name[0] == (byte)'?' ? default : name[1..];
     }
 
     /// <summary>
@@ -216,6 +219,22 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// </summary>
     internal ReadOnlySpan<byte> Table(int column) =>
         _library.ColumnTable == null ? default : SqliteLibrary.Span(_library.ColumnTable(_handle, column));
+
+    private byte[] ReadParameterNames()
+    {
+        var names = new ArrayBufferWriter<byte>();
+        for (int position = 1, count = ParameterCount; position <= count; position++)
+        {
+            ReadOnlySpan<byte> name = SqliteLibrary.Span(_library.ParameterName(_handle, position));
+            using HeapLimit.Reservation reservation = HeapLimit.ForStatement(
+                name.Length < names.FreeCapacity ? 0 : 3L * (names.WrittenCount + name.Length)
+            );
+            names.Write(name.IsEmpty || name[0] == (byte)'?' ? default : name[1..]);
+            names.Write("\0"u8);
+        }
+
+        return names.WrittenSpan.ToArray();
+    }
 
     private int BindBytes(int position, ReadOnlySpan<byte> bytes, bool isText)
     {

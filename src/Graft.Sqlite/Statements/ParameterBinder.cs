@@ -10,13 +10,21 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     private const int KeptValuesMax = 4096;
     private const int BytesPerValue = 48;
 
+    // A linear search of this many values is faster than building an index.
+    private const int SearchedValuesMax = 16;
+
     // A client that expects a single SQLite connection must see the last_insert_rowid() and changes() of its earlier
     // requests. So the server passes those values as parameters of the first item.
     private static readonly byte[] LastRowIdName = [.. "graft_last_insert_rowid"u8];
     private static readonly byte[] ChangesName = [.. "graft_changes"u8];
 
     private readonly List<(ReadOnlyMemory<byte> Name, SqlValue Value)> _values = [];
+    private readonly CountingComparer _comparer = new();
+    private Dictionary<ReadOnlyMemory<byte>, int>? _byName;
     private int _next;
+
+    /// <summary>The number of name comparisons so far.</summary>
+    internal long Comparisons => _comparer.Comparisons;
 
     /// <summary>
     /// The error code of the last failed <see cref="TryBind"/>: SQLite's code, or 25 (SQLITE_RANGE) if a value is
@@ -44,7 +52,7 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     {
         _values.Clear();
         _values.Capacity = Math.Min(_values.Capacity, KeptValuesMax);
-        (_next, Longest, ExpectedRowCount) = (0, 0, null);
+        (_next, _byName, Longest, ExpectedRowCount) = (0, null, 0, null);
     }
 
     /// <summary>Reads the values of the current item.</summary>
@@ -68,23 +76,25 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
             _values.Count == _values.Capacity ? 2L * BytesPerValue * _values.Count : 0
         );
         _values.Add((name, value));
+        _byName = null;
         Longest = Math.Max(Longest, value.Length);
     }
 
     /// <summary>Binds a statement's parameters: named ones by name, the others in order.</summary>
     internal bool TryBind(SqliteStatement statement)
     {
-        int count = statement.ParameterCount;
-        for (int position = 1; position <= count; position++)
+        ReadOnlyMemory<byte> names = statement.ParameterNames;
+        for (int position = 1; !names.IsEmpty; position++)
         {
-            ReadOnlySpan<byte> name = statement.ParameterName(position);
+            ReadOnlyMemory<byte> name = names[..names.Span.IndexOf((byte)0)];
+            names = names[(name.Length + 1)..];
             int index = name.IsEmpty ? NextPositional() : IndexOf(name);
             if (index < 0)
             {
                 Code = ResultCode.Range;
                 Message = name.IsEmpty
                     ? errors.MissingParameterValue(position)
-                    : $"parameter {Encoding.UTF8.GetString(name)} has no value";
+                    : $"parameter {Encoding.UTF8.GetString(name.Span)} has no value";
                 return false;
             }
 
@@ -105,7 +115,7 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     internal bool HasUnused() => NextPositional() >= 0;
 
     private long? Counter(byte[] name) =>
-        IndexOf(name) is >= 0 and var at && _values[at].Value is { Kind: SqlValueKind.Integer } value
+        Search(name) is >= 0 and var at && _values[at].Value is { Kind: SqlValueKind.Integer } value
             ? value.Integer
             : null;
 
@@ -122,16 +132,53 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
         return -1;
     }
 
-    private int IndexOf(ReadOnlySpan<byte> name)
+    // If several values have the same name, the first one applies.
+    private int IndexOf(ReadOnlyMemory<byte> name) =>
+        _values.Count <= SearchedValuesMax ? Search(name) : (_byName ??= BuildIndex()).GetValueOrDefault(name, -1);
+
+    private int Search(ReadOnlyMemory<byte> name)
     {
         for (int i = 0; i < _values.Count; i++)
         {
-            if (_values[i].Name.Span.SequenceEqual(name))
+            if (_comparer.Equals(_values[i].Name, name))
             {
                 return i;
             }
         }
 
         return -1;
+    }
+
+    private Dictionary<ReadOnlyMemory<byte>, int> BuildIndex()
+    {
+        using HeapLimit.Reservation reservation = HeapLimit.ForStatement((long)BytesPerValue * _values.Count);
+        var byName = new Dictionary<ReadOnlyMemory<byte>, int>(_values.Count, _comparer);
+        for (int i = 0; i < _values.Count; i++)
+        {
+            byName.TryAdd(_values[i].Name, i);
+        }
+
+        return byName;
+    }
+
+    private sealed class CountingComparer : IEqualityComparer<ReadOnlyMemory<byte>>
+    {
+        internal long Comparisons { get; private set; }
+
+        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y)
+        {
+            Comparisons++;
+            return x.Length == y.Length && x.Span.SequenceEqual(y.Span);
+        }
+
+        // A client could choose names that collide under a fixed hash function. No result depends on the hash.
+#pragma warning disable RS0030
+        public int GetHashCode(ReadOnlyMemory<byte> obj)
+        {
+            var hash = new HashCode();
+            hash.AddBytes(obj.Span);
+            return hash.ToHashCode();
+        }
+#pragma warning restore RS0030
     }
 }
