@@ -13,7 +13,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// SQLite counts a call as one step however long it takes: <c>instr</c> on a one-megabyte string can take a minute and
 /// cannot be interrupted. Each replacement delegates to the built-in function on a separate, empty connection, so
-/// results are unchanged. No exception escapes a callback.
+/// results are unchanged; <see cref="StringFunctions"/> evaluates simple calls. No exception escapes a callback.
 /// </remarks>
 internal sealed unsafe partial class MeteredFunctions : IDisposable
 {
@@ -30,12 +30,13 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     private const int SetsSubtype = 0x1000000;
     private const int Text = 3;
     private const int Blob = 4;
-    private const int BytesPerStep = 256;
+    private const int Null = 5;
 
     // Reads the user data from a callback's context, which any SQLite library can do. The field is static because a
     // callback receives only the context, and a full-text index calls count(*) on every write, on any thread.
     private static SqliteLibrary? _anyLibrary;
 
+    private readonly StringFunctions _strings;
     private readonly DecimalFunctions? _decimals;
     private readonly RegexpFunction? _regexp;
     private readonly CollectingFunctions? _collecting;
@@ -74,6 +75,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         SqliteLibrary library = connection.Library;
         _anyLibrary ??= library;
         Recorded = new RecordedFunctionResults(library);
+        _strings = new StringFunctions(library);
         _self = GCHandle.Alloc(this);
         _slots = (Slot*)NativeMemory.Alloc((nuint)(All.Length * sizeof(Slot)));
         for (int i = 0; i < All.Length; i++)
@@ -137,6 +139,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
     /// <summary>The steps charged since <see cref="Begin"/>.</summary>
     internal long Paid { get; private set; }
+
+    /// <summary>The number of calls that have run a statement on the second connection.</summary>
+    internal long DelegatedCalls { get; private set; }
 
     /// <summary>The recorded results of functions that can differ between nodes.</summary>
     internal RecordedFunctionResults Recorded { get; }
@@ -270,7 +275,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         try
         {
             Slot* slot = SlotOf(context);
-            slot->Me.Run(slot->Function, context, count, values);
+            slot->Me.Run(slot->Function, slot->Operation, context, count, values);
         }
         catch (Exception exception)
         {
@@ -345,7 +350,24 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
     private static Slot* SlotOf(nint context) => (Slot*)UserDataOf(context);
 
-    private void Run(int function, nint context, int count, nint* values)
+    // A call on short strings takes so little time that it can be charged afterwards.
+    private void Run(int function, StringOperation operation, nint context, int count, nint* values)
+    {
+        if (
+            operation == StringOperation.None
+            || _valueBytes < StringFunctions.ValueBytesMin
+            || !_strings.TryEvaluate(operation, context, new ReadOnlySpan<nint>(values, count), out long cost)
+        )
+        {
+            RunBuiltIn(function, operation, context, count, values);
+        }
+        else if (!TryPay(cost))
+        {
+            Fail(context, ResultCode.Error, Errors.FunctionOverBudget(All[function].Name));
+        }
+    }
+
+    private void RunBuiltIn(int function, StringOperation operation, nint context, int count, nint* values)
     {
         SqliteLibrary library = _original.Library;
         (string name, _, FunctionCost kind, _) = All[function];
@@ -363,8 +385,8 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
             return;
         }
 
-        long cost = ComputeCost(kind, count, values, out bool isDeep);
-        if (isDeep)
+        long cost = CallCosts.Of(library, kind, count, values, out long longestPath);
+        if (longestPath > PathBytesMax)
         {
             Fail(context, ResultCode.Error, Errors.JsonPathTooLong(name, PathBytesMax));
             return;
@@ -382,6 +404,13 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
             return;
         }
 
+        // The result is NULL unless another one is set.
+        if (operation != StringOperation.None && count > 0 && library.ValueType(values[0]) == Null)
+        {
+            return;
+        }
+
+        DelegatedCalls++;
         string typed = GetTypedPositions(library, count, values);
         if (!_statements.TryGetValue((function, count, typed), out SqliteStatement? statement))
         {
@@ -532,30 +561,6 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         return $"SELECT {name}({string.Join(',', arguments)}) AS result";
     }
 
-    private long ComputeCost(FunctionCost kind, int count, nint* values, out bool isDeep)
-    {
-        isDeep = false;
-        long first = count == 0 ? 0 : Length(values[0]);
-        switch (kind)
-        {
-            case FunctionCost.Product:
-                return first * Length(values[1]) / BytesPerStep;
-            case FunctionCost.Format:
-                return 4 * first;
-            default:
-                for (int i = 1; i < count; i++)
-                {
-                    isDeep |= (i & 1) != 0 && Length(values[i]) > PathBytesMax;
-                }
-
-                return first * count / BytesPerStep;
-        }
-    }
-
-    // Numbers are short, and getting their length would convert them to text.
-    private long Length(nint value) =>
-        _original.Library.ValueType(value) is Text or Blob ? _original.Library.ValueBytes(value) : 1;
-
     private void Fail(nint context, int code, string message)
     {
         byte[] text = Encoding.UTF8.GetBytes(message);
@@ -571,6 +576,8 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     private readonly struct Slot(nint owner, int function)
     {
         internal int Function { get; } = function;
+
+        internal StringOperation Operation { get; } = StringFunctions.OperationOf(All[function].Name);
 
         internal MeteredFunctions Me => (MeteredFunctions)GCHandle.FromIntPtr(owner).Target!;
     }

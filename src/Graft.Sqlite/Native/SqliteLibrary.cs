@@ -93,7 +93,7 @@ internal sealed unsafe class SqliteLibrary
         nint,
         int> CreateCollationV2;
 
-    internal readonly delegate* unmanaged[Cdecl]<nint, nint> UserData;
+    internal readonly delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, nint> UserData;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, byte*> GetAuxiliary;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, byte*, nint, void> SetAuxiliary;
     internal readonly nint Free;
@@ -107,7 +107,7 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, void> ResultError;
     internal readonly delegate* unmanaged[Cdecl]<nint, int, void> ResultErrorCode;
     internal readonly delegate* unmanaged[Cdecl]<nint, long> ValueInt64;
-    internal readonly delegate* unmanaged[Cdecl]<nint, int> ValueType;
+    internal readonly delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, int> ValueType;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> ValueBytes;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*> ValueText;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*> ValueBlob;
@@ -254,7 +254,7 @@ internal sealed unsafe class SqliteLibrary
             nint,
             nint,
             int>)Export("sqlite3_create_function_v2");
-        UserData = (delegate* unmanaged[Cdecl]<nint, nint>)Export("sqlite3_user_data");
+        UserData = (delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, nint>)Export("sqlite3_user_data");
         GetAuxiliary = (delegate* unmanaged[Cdecl]<nint, int, byte*>)Export("sqlite3_get_auxdata");
         SetAuxiliary = (delegate* unmanaged[Cdecl]<nint, int, byte*, nint, void>)Export("sqlite3_set_auxdata");
         Free = Export("sqlite3_free");
@@ -267,7 +267,7 @@ internal sealed unsafe class SqliteLibrary
         ResultSubtype = (delegate* unmanaged[Cdecl]<nint, uint, void>)Export("sqlite3_result_subtype");
         ResultError = (delegate* unmanaged[Cdecl]<nint, byte*, int, void>)Export("sqlite3_result_error");
         ResultErrorCode = (delegate* unmanaged[Cdecl]<nint, int, void>)Export("sqlite3_result_error_code");
-        ValueType = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_value_type");
+        ValueType = (delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, int>)Export("sqlite3_value_type");
         ValueBytes = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_value_bytes");
         ValueText = (delegate* unmanaged[Cdecl]<nint, byte*>)Export("sqlite3_value_text");
         ValueDouble = (delegate* unmanaged[Cdecl]<nint, double>)Export("sqlite3_value_double");
