@@ -46,13 +46,16 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     internal bool ReadsHidden { get; private set; }
 
     /// <summary>Whether the statement writes a table that the account may not read.</summary>
-    internal bool WritesHidden { get; private set; }
+    internal bool WritesHidden { get; set; }
 
     /// <summary>
     /// Whether the statement contains views, common table expressions or subqueries, for which SQLite finds better
     /// plans if it may flatten them.
     /// </summary>
     internal bool HasParts => _selects > 1;
+
+    /// <summary>The number of statements that have been checked.</summary>
+    internal long Checks { get; private set; }
 
     /// <summary>Resets the state before a statement is prepared.</summary>
     /// <param name="names">The current schema.</param>
@@ -61,6 +64,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
     {
         (_names, _changes, _isAuthorized, _selects, ReadsHidden) = (names, false, false, 0, false);
         (_isExplained, WritesHidden) = (isExplained, false);
+        Checks++;
         _writtenWithin.Clear();
         _readWithin.Clear();
         _readByTriggers.Clear();

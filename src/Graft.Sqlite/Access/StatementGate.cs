@@ -19,6 +19,21 @@ internal sealed class StatementGate(SqliteConnection connection, SqlErrors error
     /// </summary>
     internal string? Refusal { get; private set; }
 
+    /// <summary>Returns the conditions of the statement that was just prepared.</summary>
+    internal StatementGrant GrantFor(StatementRights? rights) =>
+        new(connection.KeepsViewsApart, rights is BytecodePermissionCheck { WritesHidden: true });
+
+    /// <summary>Restores the conditions of a cached statement before it runs.</summary>
+    /// <remarks>
+    /// SQLite compiles a statement again if a new parameter value may change the plan
+    /// (https://sqlite.org/c3ref/prepare.html), and must not flatten its views then either.
+    /// </remarks>
+    internal void Restore(StatementGrant grant, StatementRights? rights)
+    {
+        connection.KeepsViewsApart = grant.KeepsViewsApart;
+        (rights as BytecodePermissionCheck)?.WritesHidden = grant.WritesHidden;
+    }
+
     /// <summary>Prepares the first statement of an SQL text.</summary>
     /// <param name="text">As for <see cref="SqliteConnection.TryPrepare"/>.</param>
     /// <param name="names">The current schema.</param>

@@ -14,6 +14,9 @@ internal abstract class StatementRights(Account? account, string name, bool isQu
 {
     private readonly AccountRights _rights = account?.Rights ?? AccountRights.None;
 
+    /// <summary>The account; null if it no longer exists.</summary>
+    internal Account? Account => account;
+
     protected bool IsQuery => isQuery;
 
     /// <summary>The wording of errors. <see cref="WriteAuthorizer"/> sets it to that of its rule set.</summary>

@@ -385,8 +385,7 @@ internal sealed partial class BatchTransaction(
 
         // The statements of an uploaded script do not repeat, so don't cache them.
         bool isLoaded = entry.Kind == SqlCommandKind.LoadRun;
-        session.Hooks.Authorizer.Rights = entry.Rights;
-        session.Cache.IsPaused = isLoaded || entry.Rights is not null;
+        session.LimitTo(entry.Rights, skipsCache: isLoaded);
         try
         {
             if (entry.NeedsIndexes)
@@ -405,11 +404,7 @@ internal sealed partial class BatchTransaction(
         }
         finally
         {
-            (session.Hooks.Authorizer.Rights, session.Cache.IsPaused, session.Connection.KeepsViewsApart) = (
-                null,
-                false,
-                false
-            );
+            session.LimitTo(null);
         }
     }
 

@@ -234,6 +234,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             // Charge the compile cost even on a cache hit, because another node may have to compile the statement.
             if (PayFor(cached.Cost))
             {
+                _gate.Restore(cached.Grant, _authorizer.Rights);
                 RunTimed(sql, cached.Statement, cached.Traits, cached.Cost, standsAlone: isOnlyItem);
                 cached.Statement.Reset();
             }
@@ -303,6 +304,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
                 session.HasOpenForeignKeys()
             );
             int code = Prepare(text[at..], out SqliteStatement? statement, out int used);
+            StatementGrant grant = _gate.GrantFor(_authorizer.Rights);
             _authorizer.IsTrusted = true;
             StatementTraits traits = _authorizer.Traits | Replacements.TraitsOf(session, statement);
             _traits |= traits;
@@ -386,7 +388,7 @@ internal sealed partial class EntryExecutor(WriterSession session) : IDisposable
             if (keep)
             {
                 statement.Reset();
-                session.Cache.Add(new CachedStatement(sql.ToArray(), statement, traits, cost));
+                session.Cache.Add(new CachedStatement(sql.ToArray(), statement, traits, cost, grant));
             }
             else
             {

@@ -83,7 +83,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         }
 
         (_schemaNumber, _mustReload) = (head.SchemaNumber, false);
-        (session.Hooks.Authorizer.Rights, session.Cache.IsPaused) = (rights, rights is not null);
+        session.LimitTo(rights);
         _executor.BeginCalls(_head, isAgain: false);
     }
 
@@ -235,8 +235,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         session.RollBack();
         _mustReload |= _executor.ForgetCalls() || session.SchemaChanged;
         session.SchemaChanged = false;
-        (session.Hooks.Authorizer.Rights, session.Cache.IsPaused) = (null, false);
-        session.Connection.KeepsViewsApart = false;
+        session.LimitTo(null);
         IsOpen = false;
     }
 

@@ -147,6 +147,7 @@ internal static class QueryRun
         {
             try
             {
+                reader.Gate.Restore(cached.Grant, reader.Hooks.Authorizer.Rights);
                 RunTimed(state, sql, cached.Statement, cached.Cost, StatementTraits.None);
             }
             finally
@@ -206,6 +207,7 @@ internal static class QueryRun
 
             // A statement left open would hold its snapshot and the connection forever.
             bool isKept = false;
+            StatementGrant grant = reader.Gate.GrantFor(reader.Hooks.Authorizer.Rights);
             StatementTraits traits = reader.Hooks.Authorizer.Traits;
             try
             {
@@ -232,7 +234,7 @@ internal static class QueryRun
             if (isKept)
             {
                 statement.Reset();
-                reader.Cache.Add(new CachedStatement(sql.ToArray(), statement, StatementTraits.None, cost));
+                reader.Cache.Add(new CachedStatement(sql.ToArray(), statement, StatementTraits.None, cost, grant));
             }
         }
     }

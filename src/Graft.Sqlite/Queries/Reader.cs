@@ -12,7 +12,7 @@ internal sealed class Reader : IDisposable
 
     // The value that last_insert_rowid() returns, and the schema version whose virtual tables are connected.
     private long _shownRowId;
-    private string? _connectedSchema;
+    private long? _connectedSchema;
 
     private readonly SqliteStatement _begin;
     private readonly SqliteStatement _pinSnapshot;
@@ -187,8 +187,7 @@ internal sealed class Reader : IDisposable
     /// <summary>Reloads the schema information if this snapshot's schema differs from the previous one's.</summary>
     internal void RefreshSchema()
     {
-        long version = _schema.StepOrThrow() ? _schema.Integer(0) : -1;
-        _schema.Reset();
+        long version = ReadSchemaVersion();
         if (version != _known.Version)
         {
             LoadSchema();
@@ -256,7 +255,8 @@ internal sealed class Reader : IDisposable
     {
         ShowLastRowId(0);
         Hooks.End();
-        (Hooks.Authorizer.Rights, Cache.IsPaused, Connection.KeepsViewsApart) = (null, false, false);
+        (Hooks.Authorizer.Rights, Connection.KeepsViewsApart) = (null, false);
+        Cache.Select(null);
         if (!Connection.IsAutocommit)
         {
             _end.Run();
@@ -284,7 +284,7 @@ internal sealed class Reader : IDisposable
     {
         // Connect virtual tables first. If a virtual table connected during a client's statement, the reads of its
         // shadow tables would be attributed to that statement.
-        string? schema = Connection.Scalar("PRAGMA schema_version");
+        long schema = ReadSchemaVersion();
         if (schema != _connectedSchema)
         {
             WriterSession.Connect(
@@ -297,6 +297,14 @@ internal sealed class Reader : IDisposable
             _connectedSchema = schema;
         }
 
-        (Hooks.Authorizer.Rights, Cache.IsPaused) = (rights, true);
+        Hooks.Authorizer.Rights = rights;
+        Cache.Select(rights);
+    }
+
+    private long ReadSchemaVersion()
+    {
+        long version = _schema.StepOrThrow() ? _schema.Integer(0) : -1;
+        _schema.Reset();
+        return version;
     }
 }

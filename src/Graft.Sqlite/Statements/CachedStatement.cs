@@ -5,4 +5,11 @@ namespace Graft.Sqlite;
 /// <param name="Statement">The prepared statement.</param>
 /// <param name="Traits">The traits that the authorizer saw when the statement was prepared.</param>
 /// <param name="Cost">The cost of preparing the statement, including the triggers that it fires.</param>
-internal sealed record CachedStatement(byte[] Sql, SqliteStatement Statement, StatementTraits Traits, SqlCost Cost);
+/// <param name="Grant">The conditions under which the statement was authorized.</param>
+internal sealed record CachedStatement(
+    byte[] Sql,
+    SqliteStatement Statement,
+    StatementTraits Traits,
+    SqlCost Cost,
+    StatementGrant Grant = default
+);

@@ -3,21 +3,19 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>An LRU cache of clients' prepared statements, keyed by SQL text.</summary>
+/// <summary>An LRU cache of clients' prepared statements, keyed by SQL text and account.</summary>
 /// <remarks>
 /// No result may depend on whether a statement was cached. So traits are stored with each statement, and the cache is
 /// cleared when the schema changes.
 /// </remarks>
 internal sealed class StatementCache(int capacity) : IDisposable
 {
-    private readonly Dictionary<byte[], LinkedListNode<CachedStatement>> _byText = new(new TextComparer());
-    private readonly LinkedList<CachedStatement> _used = new();
+    private readonly Dictionary<Key, LinkedListNode<(Key Key, CachedStatement Cached)>> _byKey = new(new KeyComparer());
+    private readonly LinkedList<(Key Key, CachedStatement Cached)> _used = new();
+    private Account? _account;
 
-    /// <summary>
-    /// Whether the cache is bypassed. Statements prepared in this mode are authorized for one account, and a cache hit
-    /// would skip that check.
-    /// </summary>
-    internal bool IsPaused { get; set; }
+    /// <summary>Whether the cache is bypassed.</summary>
+    internal bool IsPaused { get; private set; }
 
     /// <summary>
     /// A trivial statement on the same connection, used to detect expiry. If set, the cache never returns an expired
@@ -32,6 +30,16 @@ internal sealed class StatementCache(int capacity) : IDisposable
 
     public void Dispose() => Clear();
 
+    /// <summary>Selects the account whose statements are found and added from now on.</summary>
+    /// <remarks>
+    /// A hit skips authorization. An <see cref="Account"/> is immutable, so after a change of permissions the account
+    /// is another object, which finds none of the earlier statements.
+    /// </remarks>
+    /// <param name="rights">The account's permissions; null if unrestricted.</param>
+    /// <param name="isPaused">Whether to bypass the cache.</param>
+    internal void Select(StatementRights? rights, bool isPaused = false) =>
+        (_account, IsPaused) = (rights?.Account, isPaused || rights is { Account: null });
+
     internal bool TryGet(ReadOnlySpan<byte> sql, [NotNullWhen(true)] out CachedStatement? statement)
     {
         ExpiryProbe?.Run();
@@ -42,9 +50,9 @@ internal sealed class StatementCache(int capacity) : IDisposable
 
         if (
             IsPaused
-            || !_byText
-                .GetAlternateLookup<ReadOnlySpan<byte>>()
-                .TryGetValue(sql, out LinkedListNode<CachedStatement>? node)
+            || !_byKey
+                .GetAlternateLookup<Lookup>()
+                .TryGetValue(new Lookup(sql, _account), out LinkedListNode<(Key Key, CachedStatement Cached)>? node)
         )
         {
             statement = null;
@@ -53,7 +61,7 @@ internal sealed class StatementCache(int capacity) : IDisposable
 
         _used.Remove(node);
         _used.AddFirst(node);
-        statement = node.Value;
+        statement = node.Value.Cached;
         return true;
     }
 
@@ -69,40 +77,49 @@ internal sealed class StatementCache(int capacity) : IDisposable
             return;
         }
 
-        if (_byText.Count == capacity)
+        if (_byKey.Count == capacity)
         {
-            LinkedListNode<CachedStatement> last = _used.Last!;
+            (Key oldest, CachedStatement evicted) = _used.Last!.Value;
             _used.RemoveLast();
-            _byText.Remove(last.Value.Sql);
-            last.Value.Statement.Dispose();
+            _byKey.Remove(oldest);
+            evicted.Statement.Dispose();
         }
 
-        _byText.Add(statement.Sql, _used.AddFirst(statement));
+        var key = new Key(statement.Sql, _account);
+        _byKey.Add(key, _used.AddFirst((key, statement)));
     }
 
     internal void Clear()
     {
-        foreach (CachedStatement statement in _used)
+        foreach ((_, CachedStatement statement) in _used)
         {
             statement.Statement.Dispose();
         }
 
         _used.Clear();
-        _byText.Clear();
+        _byKey.Clear();
     }
 
-    private sealed class TextComparer
-        : IEqualityComparer<byte[]>,
-            IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+    private readonly record struct Key(byte[] Sql, Account? Account);
+
+    private readonly ref struct Lookup(ReadOnlySpan<byte> sql, Account? account)
     {
-        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+        internal ReadOnlySpan<byte> Sql { get; } = sql;
 
-        public int GetHashCode(byte[] obj) => GetHashCode(obj.AsSpan());
+        internal Account? Account { get; } = account;
+    }
 
-        public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+    private sealed class KeyComparer : IEqualityComparer<Key>, IAlternateEqualityComparer<Lookup, Key>
+    {
+        public bool Equals(Key x, Key y) => Equals(new Lookup(x.Sql, x.Account), y);
 
-        public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
+        public int GetHashCode(Key obj) => GetHashCode(new Lookup(obj.Sql, obj.Account));
 
-        public int GetHashCode(ReadOnlySpan<byte> alternate) => unchecked((int)Crc32C.Of(alternate));
+        public Key Create(Lookup alternate) => new(alternate.Sql.ToArray(), alternate.Account);
+
+        public bool Equals(Lookup alternate, Key other) =>
+            ReferenceEquals(alternate.Account, other.Account) && alternate.Sql.SequenceEqual(other.Sql);
+
+        public int GetHashCode(Lookup alternate) => unchecked((int)Crc32C.Of(alternate.Sql));
     }
 }

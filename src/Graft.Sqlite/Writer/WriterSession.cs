@@ -401,6 +401,17 @@ internal sealed class WriterSession : IDisposable
             )
             .ToHashSet(StringComparer.Ordinal);
 
+    /// <summary>Applies an account's permissions to the following statements; null lifts the restriction.</summary>
+    /// <remarks>
+    /// Under statement replication, such statements aren't cached, as on nodes of earlier releases: in rule sets 1 to
+    /// 3, that affects the value length limit.
+    /// </remarks>
+    internal void LimitTo(StatementRights? rights, bool skipsCache = false)
+    {
+        (Hooks.Authorizer.Rights, Connection.KeepsViewsApart) = (rights, false);
+        Cache.Select(rights, isPaused: skipsCache || (rights is not null && !ReplicatesEffects));
+    }
+
     /// <summary>
     /// Reloads the schema information: clears the statement cache, finds the virtual tables and connects them.
     /// </summary>
