@@ -60,13 +60,7 @@ public sealed partial class SqliteDatabase
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? rejection = null;
-        QueryResult fresh = await Group.AskAsync(
-            AskAsync,
-            BeginTimeout,
-            ReadConsistency.Linearizable,
-            timeout,
-            cancellation
-        );
+        QueryResult fresh = await Group.AskAsync(AskAsync, BeginTimeout, options.Consistency, timeout, cancellation);
         if (rejection is not null)
         {
             throw rejection;

@@ -41,9 +41,7 @@ internal sealed class DataWorld
             {
                 var world = new DataWorld(nodes);
                 await nodes.StartThreeAsync();
-                await new SqliteDatabase(nodes.Nodes["a"].Group(), world._machines["a"]).AgreeAsync(
-                    cancellation: CancellationToken.None
-                );
+                await world.DatabaseAt("a").AgreeAsync(cancellation: CancellationToken.None);
                 await story(world);
                 foreach (ClusterSource source in world._sources)
                 {
@@ -52,6 +50,8 @@ internal sealed class DataWorld
             },
             seed
         );
+
+    internal SqliteDatabase DatabaseAt(string node) => new(Nodes.Nodes[node].Group(), _machines[node]);
 
     internal Task DelayAsync(double milliseconds) => Nodes.World.DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
 

@@ -188,7 +188,10 @@ internal sealed class Cluster : IAsyncDisposable
                     cancel
                 ),
             (command, cancel) => new ValueTask<WriteResult>(WriteOnceAsync(command, timeout(), cancel)),
-            options,
+            options with
+            {
+                UsesLease = _settings.Consistency == GraftConsistency.Lease,
+            },
             cancellation
         );
 

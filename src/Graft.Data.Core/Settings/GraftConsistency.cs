@@ -7,7 +7,8 @@ public enum GraftConsistency
     Linearizable,
 
     /// <summary>
-    /// Reads are linearizable as long as the nodes' clocks run at about the same rate, and cost less.
+    /// Reads are linearizable as long as the nodes' clocks run at about the same rate, and cost less. Transactions also
+    /// begin at this level; with every other level, they begin with a linearizable read.
     /// </summary>
     Lease,
 

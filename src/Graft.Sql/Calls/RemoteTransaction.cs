@@ -206,7 +206,7 @@ internal sealed class RemoteTransaction : ITransactionHost
     )
     {
         var call = new RemoteCall(RemoteCallKind.Begin, 0, 0, 0, RemoteCall.EncodeOptions(_options, statements.Span));
-        ReadConsistency level = ReadConsistency.Linearizable with
+        ReadConsistency level = _options.Consistency with
         {
             PrefersLeader = _options.TakesWriteLock && !_options.IsReadOnly,
         };

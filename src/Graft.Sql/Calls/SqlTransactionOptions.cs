@@ -66,6 +66,18 @@ public sealed record SqlTransactionOptions
     /// </remarks>
     public bool TakesWriteLock { get; init; }
 
+    /// <summary>
+    /// Whether the transaction begins with <see cref="ReadConsistency.Lease"/>, which saves a round trip to a quorum.
+    /// </summary>
+    /// <remarks>
+    /// If the nodes' clocks don't run at about the same rate, the transaction may read stale data. A transaction that
+    /// writes stays strictly serializable, because its commit checks every read again.
+    /// </remarks>
+    public bool UsesLease { get; init; }
+
+    /// <summary>The consistency of the transaction's snapshot.</summary>
+    internal ReadConsistency Consistency => UsesLease ? ReadConsistency.Lease : ReadConsistency.Linearizable;
+
     /// <summary>The longest wait for the write lock. Zero means <see cref="LifeMax"/>.</summary>
     internal TimeSpan LockTimeout { get; init; }
 
