@@ -94,7 +94,7 @@ public sealed partial class NodeWorld
             WriteAsync(
                 process,
                 timeout,
-                async command => await client.WriteAsync(Fill(command, _acts), timeout, CancellationToken.None),
+                async command => await client.WriteAsync(Acceptable(command), timeout, CancellationToken.None),
                 null,
                 _acts
             )
@@ -102,6 +102,12 @@ public sealed partial class NodeWorld
         await DelayAsync(TimeSpan.FromMilliseconds(1));
         await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
         return _history.Acknowledged > before;
+
+        ReadOnlyMemory<byte> Acceptable(string name)
+        {
+            ReadOnlyMemory<byte> command = Fill(name, _acts);
+            return _settings.Subject?.MayBeRejected(Subject.CommandIn(command)) == true ? Acceptable(name) : command;
+        }
     }
 
     private async Task CheckIdleAsync()

@@ -76,6 +76,7 @@ internal static class SqliteSubject
             Pages = effects == EffectsStart.Never ? null : DescribePages(effects),
             Converse = converse,
             Validate = judge,
+            MayBeRejected = static command => SqlExecutors.IsSwitch(command),
             CompareEvery = 8,
             DrawRot = DrawRot,
             BearsDiskErrors = true,
