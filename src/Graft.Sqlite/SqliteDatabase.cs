@@ -151,9 +151,10 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         if (converted is not null && source is UploadFile buffer)
         {
             // The converted copy takes over the buffer's disk space.
-            buffer.SetLength(0);
+            await buffer.DisposeAsync();
         }
 
+        bool canResend = true;
         for (int attempt = 1; ; attempt++)
         {
             try
@@ -166,18 +167,32 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
                     last,
                     scaled,
                     cancellation,
-                    UntilPreparedAsync
+                    BeforeEndAsync
                 );
             }
             catch (RejectedException aborted)
                 when (aborted.Reason == RejectReason.TimedOut
                     && attempt < LoadAttempts
+                    && canResend
                     && Machine.IsSpooled(sent.Length)
                 )
             {
                 // A new leader lacks the earlier chunks.
                 sent.Position = 0;
             }
+        }
+
+        // The last command writes the database to the log and to a new file. Keeping this node's temporary copy for
+        // another attempt must not make the load need more space than the database and its snapshots will.
+        async ValueTask BeforeEndAsync(CancellationToken token)
+        {
+            if (sent is UploadFile or ConvertedDatabase && Machine.Space?.IsShortOf(3 * sent.Length) == true)
+            {
+                canResend = false;
+                await sent.DisposeAsync();
+            }
+
+            await UntilPreparedAsync(token);
         }
     }
 

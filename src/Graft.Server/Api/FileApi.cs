@@ -27,6 +27,9 @@ internal sealed class FileApi(
     // Total time allowed for all chunks of an upload to reach the log.
     private static readonly TimeSpan LoadLifetime = TimeSpan.FromHours(6);
 
+    // A large database gets more time. At this rate, the largest one stays within the log's limit of a week.
+    private const long LoadBytesPerSecondMin = 2 << 20;
+
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(1);
 
     // Longer scripts are replicated in chunks. This size always fits in one entry.
@@ -346,7 +349,7 @@ internal sealed class FileApi(
         SqlWritten written = await database.LoadAsync(
             exchange.Caller.Sender,
             file,
-            LoadLifetime,
+            LoadLifetime + TimeSpan.FromSeconds(Math.Min(file.Length, Upload.SizeMax) / LoadBytesPerSecondMin),
             _progress,
             exchange.Aborted
         );

@@ -164,7 +164,7 @@ public sealed class ServerOptions
     /// The maximum size of a database file that can be loaded, in bytes. Must be positive. During the load, the file
     /// needs space in <see cref="DataDirectory"/>.
     /// </summary>
-    public long LoadBytesMax { get; set; } = 8L << 30;
+    public long LoadBytesMax { get; set; } = Upload.SizeMax;
 
     /// <summary>
     /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. When this

@@ -11,9 +11,6 @@ internal static class FileTypeSniffer
     /// <summary>The number of leading bytes that is enough to identify a file.</summary>
     internal const int HeaderBytes = 512;
 
-    /// <summary>The default limit on the decompressed size of a file.</summary>
-    internal const long UnpackedBytesMax = 8L << 30;
-
     // A tar archive's magic number follows the name and metadata of its first file.
     private const int TarMarkAt = 257;
 
@@ -104,7 +101,7 @@ internal static class FileTypeSniffer
     /// The decompressed stream. Reading throws <see cref="InvalidDataException"/> if the limit is exceeded or the file
     /// is corrupt.
     /// </returns>
-    internal static Stream Open(Stream packed, long bytesMax = UnpackedBytesMax, bool leaveOpen = false) =>
+    internal static Stream Open(Stream packed, long bytesMax = Upload.SizeMax, bool leaveOpen = false) =>
         new UnpackedFile(packed, bytesMax, leaveOpen);
 
     private static string DescribeSidecar(string fileType, string suffix) =>

@@ -17,6 +17,7 @@ internal sealed class ConvertedDatabase : PlainStream
     private readonly Generations _files;
     private readonly string _path;
     private readonly IDiskFile _file;
+    private bool _isDisposed;
 
     private ConvertedDatabase(Generations files, string path) =>
         (_files, _path, _file) = (files, path, files.Open(path));
@@ -112,8 +113,9 @@ internal sealed class ConvertedDatabase : PlainStream
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing)
+        if (disposing && !_isDisposed)
         {
+            _isDisposed = true;
             _file.Dispose();
             _files.Delete(_path);
         }

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.IO.Pipelines;
 
 namespace Graft.Sqlite.Tests;
@@ -24,6 +25,39 @@ public sealed class DiskGovernorTests
                 Assert.InRange(cluster.Disks["a"].UsedBytes, 0, ((5 * 100) + 66) * Unit);
             }
         });
+
+    [Fact]
+    public void A_load_fits_on_a_disk_that_is_too_small_for_four_copies()
+    {
+        const int Units = 1100;
+        using var packed = new MemoryStream();
+        string path = Path.Join(Path.GetTempPath(), Path.GetRandomFileName());
+        DatabaseFile.Make(path, $"CREATE TABLE t(v); {FiniteDiskCluster.Insert(Units)}");
+        using (var file = new FileStream(path, new FileStreamOptions { Options = FileOptions.DeleteOnClose }))
+        using (var gzip = new GZipStream(packed, CompressionLevel.NoCompression, leaveOpen: true))
+        {
+            file.CopyTo(gzip);
+        }
+
+        // The node decompresses the file to its own disk, as it would buffer an upload.
+        FiniteDiskCluster.Play(
+            ReplicationMode.Effects,
+            [(4 * Units) - 1],
+            async cluster =>
+            {
+                packed.Position = 0;
+                SqlWritten loaded = await cluster.Database.LoadAsync(packed, TimeSpan.FromHours(1), null, None);
+
+                Assert.Null(loaded.Answer.Refusal);
+            },
+            static options =>
+                (options.SegmentBytes, options.CommandBytesMax, options.LogCacheBytes) = (
+                    140 * Unit,
+                    34 * Unit,
+                    320 * Unit
+                )
+        );
+    }
 
     [Theory]
     [InlineData(4)]

@@ -43,10 +43,16 @@ internal sealed class FiniteDiskCluster
     internal SqliteDatabase Database => new(World.Nodes["a"].Group(Group), _machines[("a", Group)]);
 
     /// <summary>Runs a test on the nodes "a", "b" and so on, one for each capacity. "a" is the first leader.</summary>
-    internal static void Play(ReplicationMode mode, int[] capacities, Func<FiniteDiskCluster, Task> story) =>
+    internal static void Play(
+        ReplicationMode mode,
+        int[] capacities,
+        Func<FiniteDiskCluster, Task> story,
+        Action<NodeOptions>? configure = null
+    ) =>
         MemoryCluster.Play(async world =>
         {
             var cluster = new FiniteDiskCluster(world, mode);
+            world.Configure += (_, options) => configure?.Invoke(options);
             foreach ((int i, int capacity) in capacities.Index())
             {
                 string name = $"{(char)('a' + i)}";

@@ -151,7 +151,7 @@ function upload(file, signal, onProgress) {
         : fail(
             new Error(
               request.status === 413
-                ? "This file exceeds the node's size limit for a restore (LoadBytesMax, 8 GB by default)."
+                ? "This file exceeds the node's size limit for a restore (LoadBytesMax, 1 TiB by default)."
                 : error || request.responseText || `The node responded with HTTP status ${request.status}.`,
             ),
           );
