@@ -20,6 +20,7 @@ internal static class NameReader
         return path switch
         {
             [_, NameText.Tail, _] => ReadTail(new(cluster), parts),
+            [_, NameText.Metadata, _] => ReadMetadata(new(cluster), parts),
             [_, NameText.Engines, { Length: Sha256Digits } hash] when hash.All(char.IsAsciiHexDigitLower) =>
                 new EngineName(new(cluster), hash),
             [_, string group, string epoch, string kind, _]
@@ -65,6 +66,14 @@ internal static class NameReader
         && NameText.TryRead(node, out ulong nodeId)
         && NameText.TryRead(number, out ulong value)
             ? new TailName(cluster, made, new(nodeId), value)
+            : null;
+
+    private static MetadataName? ReadMetadata(ClusterId cluster, string[] parts) =>
+        parts is [string epoch, string index, string time]
+        && NameText.TryRead(epoch, out ulong epochValue)
+        && NameText.TryRead(index, out ulong indexValue)
+        && NameText.TryRead(time, out DateTimeOffset made)
+            ? new MetadataName(cluster, new(epochValue), new(indexValue), made)
             : null;
 
     private static LogName? ReadLog(ClusterId cluster, GroupId group, Epoch epoch, string[] parts) =>

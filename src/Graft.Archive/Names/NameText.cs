@@ -13,6 +13,7 @@ internal static class NameText
     internal const string Skip = "skip";
     internal const string Heartbeat = "heartbeat";
     internal const string Engines = "engines";
+    internal const string Metadata = "metadata";
 
     private const string TimeFormat = "yyyyMMdd'T'HHmmssfffffff";
 

@@ -117,6 +117,20 @@ internal sealed record HeartbeatName(ClusterId Cluster, GroupId Group, Epoch Epo
     public override string ToString() => $"{Prefix}{NameText.Of(Time)}-{NameText.Of(Index.Value)}";
 }
 
+/// <summary>The name of a copy of the accounts and settings of a <c>graft run</c> cluster.</summary>
+/// <param name="Cluster">The cluster.</param>
+/// <param name="Epoch">The default group's epoch.</param>
+/// <param name="Index">An entry of the default group that the copy includes.</param>
+/// <param name="Time">The time of the upload.</param>
+internal sealed record MetadataName(ClusterId Cluster, Epoch Epoch, LogIndex Index, DateTimeOffset Time)
+    : ObjectName(Cluster)
+{
+    internal static string PrefixOf(ClusterId cluster) => $"{OfCluster(cluster)}{NameText.Metadata}/";
+
+    public override string ToString() =>
+        $"{PrefixOf(Cluster)}{NameText.Of(Epoch.Value)}-{NameText.Of(Index.Value)}-{NameText.Of(Time)}";
+}
+
 /// <summary>The name of the SQLite library that applied the log.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Sha256">The file's SHA-256, as 64 lowercase hexadecimal digits.</param>

@@ -10,6 +10,9 @@ internal sealed record ArchiverOptions
 
     internal TimeSpan Retention { get; init; } = RetentionDefault;
 
+    /// <summary>The accounts and settings to upload separately; null if an archived group contains them.</summary>
+    internal MetadataSource? Metadata { get; init; }
+
     /// <summary>
     /// A conflict that an earlier run of this node detected: another cluster writes to the archive. If set, the
     /// archiver neither reads nor writes.

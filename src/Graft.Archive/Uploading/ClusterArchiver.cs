@@ -27,10 +27,11 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly ArchiverOptions _options;
     private readonly TimeProvider _time;
     private readonly TailSender _tails;
+    private readonly MetadataSender? _metadata;
     private readonly NodeId _node;
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
-    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new()];
+    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new(), new()];
     private readonly CancellationTokenSource _ending = new();
     private readonly Task[] _loops;
     private ImmutableDictionary<GroupId, GroupSender> _senders = ImmutableDictionary<GroupId, GroupSender>.Empty;
@@ -64,6 +65,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             retentionFloor.End();
         }
 
+        _metadata = options.Metadata is { } source ? new(archive, source, options.Retention, time) : null;
         _loops =
         [
             RepeatAsync(_failures[0], SendAsync),
@@ -71,6 +73,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             RepeatAsync(_failures[2], MaintainAsync),
             RepeatAsync(_failures[3], VerifyAsync),
             RepeatAsync(_failures[4], RepairAsync),
+            _metadata is null ? Task.CompletedTask : RepeatAsync(_failures[5], SendMetadataAsync),
         ];
     }
 
@@ -143,6 +146,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                     _tails.IsOwn,
                     either.Token
                 );
+                await (_metadata?.SendAsync(either.Token) ?? Task.CompletedTask);
                 return await upkeep.Bases.SendNowAsync(either.Token);
             }
         }
@@ -178,6 +182,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 Volatile.Read(ref _refused) is null
                 && await _tails.SendAsync([.. _senders.Values], static () => { }, timeout.Token)
             ) { }
+
+            await SendMetadataAsync(timeout.Token);
         }
         catch (Exception exception) when (exception is OperationCanceledException || IsExpected(exception))
         {
@@ -288,6 +294,17 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         );
         Volatile.Write(ref _waitingSince, isWaiting && hasMore ? begun.UtcTicks : 0);
         return hasMore ? TimeSpan.Zero : Interval;
+    }
+
+    private async Task<TimeSpan> SendMetadataAsync(CancellationToken cancellation)
+    {
+        // Only a leader has a sender, and only after the archive was compared with its log.
+        if (_metadata is not null && !Volatile.Read(ref _senders).IsEmpty && Volatile.Read(ref _refused) is null)
+        {
+            await _metadata.PollAsync(cancellation);
+        }
+
+        return Interval;
     }
 
     private async Task<TimeSpan> SealAsync(CancellationToken cancellation)

@@ -56,6 +56,9 @@ internal static class ArchiveVerify
                     throw new FailureException(ArchiveFailure.OfLostEnd(archive, replay.Applied.Index, end));
                 }
 
+                // A new cluster of graft run also needs this object.
+                var metadata = new MetadataObjects(source.Store, source.Cluster, source.Keys);
+                await metadata.FindAsync(DateTimeOffset.MaxValue, cancellation);
                 TreeExport? export = replay.CreateMachine is null
                     ? null
                     : TreeExport.Verify(run, replay.Machine, scratch, cancellation);

@@ -1,3 +1,4 @@
+using Graft.Archive;
 using Graft.Consensus;
 
 namespace Graft.Server;
@@ -12,6 +13,9 @@ internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
 
     /// <summary>Returns the known structural damage of the database, which the archive then has too.</summary>
     internal Func<string?> FindDamage { get; init; } = static () => null;
+
+    /// <summary>The accounts and settings; null if the group contains them.</summary>
+    internal MetadataSource? Metadata { get; init; }
 
     /// <summary>Checks the application's databases. Null if the group's snapshots record their own damage.</summary>
     internal ApplicationCheck? Check { get; init; }

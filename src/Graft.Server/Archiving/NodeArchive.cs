@@ -155,6 +155,7 @@ internal sealed class NodeArchive : IAsyncDisposable
         var options = new ArchiverOptions
         {
             Retention = Retention,
+            Metadata = _data.Metadata,
             Refused = marker.Read(),
             OnRefused = marker.Write,
             LoadChecks = verified.Read,

@@ -1,3 +1,6 @@
+using Graft.Archive;
+using Graft.Sqlite;
+
 namespace Graft.Server;
 
 /// <summary>
@@ -5,7 +8,7 @@ namespace Graft.Server;
 /// </summary>
 public sealed partial class GraftServer
 {
-    // Under graft run, the node's own database has only accounts and settings, which a restore keeps anyway.
+    // Under graft run, the node's own database has only accounts and settings, so its log isn't archived.
     private ArchivedData ArchivedDataOf(ServerDependencies seams) =>
         seams.Parts.Application is { } application
             ? new ArchivedData(application.GroupId, () => application.Group)
@@ -13,6 +16,14 @@ public sealed partial class GraftServer
                 Check = seams.Router is { } router
                     ? new ApplicationCheck(router.FindDamageAsync, LogArchive, TimeProvider.System)
                     : null,
+                Metadata = new MetadataSource(
+                    () => seams.Machine() is SqliteStateMachine machine ? ClusterMetadata.Of(machine) : null,
+                    async cancellation =>
+                    {
+                        GraftGroup group = _node!.Group();
+                        return (group.Members.Epoch, (await group.WaitAsync(cancellation: cancellation)).Applied);
+                    }
+                ),
                 IsIncomplete = () => application.IsIncomplete,
                 FindStart = () => application.CompleteSince,
                 HasOtherTables = cancellation =>

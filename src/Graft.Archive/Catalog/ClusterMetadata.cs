@@ -1,0 +1,69 @@
+using System.Text;
+using Graft.Sqlite;
+
+namespace Graft.Archive;
+
+/// <summary>A cluster's accounts, settings and webhooks. A setting is null if the cluster didn't support it.</summary>
+/// <param name="Accounts">The users and tokens, with their verifiers.</param>
+internal sealed record ClusterMetadata(AccountList Accounts)
+{
+    internal SqlTimeZone? TimeZone { get; init; }
+
+    internal bool? DropTableCascade { get; init; }
+
+    internal bool? ForeignKeys { get; init; }
+
+    internal ClusterSettings? Settings { get; init; }
+
+    /// <summary>The retention of row changes; null if they are off.</summary>
+    internal ChangeRetention? Changes { get; init; }
+
+    internal IReadOnlyList<Webhook> Webhooks { get; init; } = [];
+
+    /// <summary>Returns the metadata as of the last applied entry; null if it is unreadable.</summary>
+    internal static ClusterMetadata? Of(SqliteStateMachine machine) =>
+        machine.KnowsAccounts
+            ? new(machine.Accounts)
+            {
+                TimeZone = machine.TimeZone,
+                DropTableCascade = machine.DropTableCascade,
+                ForeignKeys = machine.EnforcesForeignKeys,
+                Settings = machine.ClusterSettings,
+                Changes = machine.ChangeRetention,
+                Webhooks = machine.Webhooks.Current,
+            }
+            : null;
+
+    /// <summary>Parses the output of <see cref="Encode"/>, and ignores unknown lines.</summary>
+    internal static ClusterMetadata Decode(ReadOnlySpan<byte> content)
+    {
+        (AccountList list, SqlTimeZone? zone) = (AccountList.Empty, null);
+        foreach (string line in Encoding.UTF8.GetString(content).Split('\n'))
+        {
+            switch (line.Split(' ', 2))
+            {
+                case ["user", var text]:
+                    Account account = AccountCodec.AccountOf(text);
+                    list = list with { Accounts = list.Accounts.SetItem(account.Name, account) };
+                    break;
+                case ["token", var text]:
+                    AccountToken token = AccountCodec.TokenOf(text);
+                    list = list with { Tokens = list.Tokens.SetItem(token.Id, token) };
+                    break;
+                case ["time-zone", var text]:
+                    zone = SqlTimeZone.Parse(text);
+                    break;
+            }
+        }
+
+        return new(list) { TimeZone = zone };
+    }
+
+    /// <summary>Encodes the parts that apply under <c>graft run</c>, which has no SQL writes.</summary>
+    internal byte[] Encode() =>
+        Encoding.UTF8.GetBytes(
+            string.Concat(Accounts.Accounts.Values.Select(static each => $"user {AccountCodec.ToText(each)}\n"))
+                + string.Concat(Accounts.Tokens.Values.Select(static each => $"token {AccountCodec.ToText(each)}\n"))
+                + (TimeZone is null ? "" : $"time-zone {TimeZone.ToText()}\n")
+        );
+}
