@@ -80,6 +80,26 @@ public sealed class ReleasedDataTests : IDisposable
     }
 
     [Theory]
+    [InlineData("0.3.0/effects", 1)]
+    [InlineData("0.3.0/statements", 0)]
+    public async Task An_archive_restores_its_accounts_and_webhooks_into_a_new_cluster(string release, int webhooks)
+    {
+        await ExtractAsync(release, "server");
+        string archive = await ExtractAsync(release, "archive");
+        await using GraftServer server = await StartAsync("new", PathOf("secret"));
+        string[] cluster = ["-c", $"{server.Address}"];
+
+        await new TestTerminal().ExpectAsync(0, ["restore", archive, "--secret-file", PathOf("secret"), .. cluster]);
+
+        string[] reports = [.. cluster, "--token-file", PathOf("reports.token")];
+        string[] ada = [.. cluster, "--user", "ada", "--password-file", PathOf("ada.password")];
+        Assert.Equal(await ReadExpectedAsync(release, "archive"), await QueryAsync(People, reports));
+        Assert.Equal("1", await QueryAsync("SELECT id FROM orders", ada));
+        Assert.NotEqual(0, await new TestTerminal().RunAsync(["query", "SELECT * FROM orders", .. reports]));
+        Assert.Equal(webhooks, server.Database.Machine.Webhooks.Current.Count);
+    }
+
+    [Theory]
     [InlineData("0.3.0/effects")]
     [InlineData("0.3.0/switched")]
     public async Task A_data_directory_keeps_its_webhook_and_vector_index(string release)

@@ -89,7 +89,7 @@ internal sealed class ArchiveInput
     /// <param name="run">The current invocation.</param>
     /// <param name="archive">The archive.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <param name="running">The cluster that the command writes to, or null if there is none.</param>
+    /// <param name="running">The cluster to read unless the user specified one; null for the only one.</param>
     /// <exception cref="FailureException">
     /// No cluster matches, or the archive has several and none was specified.
     /// </exception>

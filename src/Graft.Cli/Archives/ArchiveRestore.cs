@@ -49,6 +49,14 @@ internal sealed class ArchiveRestore
         HelpName = "name",
     };
 
+    private readonly Option<string?> _accounts = new("--accounts")
+    {
+        Description =
+            "Which of an archive's users and tokens a cluster without accounts receives: newest (the default), "
+            + "restore-point, which includes tokens that were revoked later, or none",
+        HelpName = "which",
+    };
+
     internal void AddTo(GraftVerb verb)
     {
         verb.Options.Add(_database);
@@ -57,6 +65,7 @@ internal sealed class ArchiveRestore
         verb.Options.Add(_at);
         verb.Options.Add(_to);
         verb.Options.Add(_allowsOlder);
+        verb.Options.Add(_accounts);
         _input.AddTo(verb);
     }
 
@@ -64,9 +73,18 @@ internal sealed class ArchiveRestore
     /// <exception cref="FailureException">An archive-only flag was used with a file.</exception>
     internal bool IsArchiveRestore(Invocation run, string given)
     {
+        // Report usage errors even if the cluster is unreachable.
+        _ = IsToFile(run) || File.Exists(given) ? default : RestorePointText.Read(run, _before, _at);
+        if (ReadAccountSource(run) is not null && IsToFile(run))
+        {
+            throw Failure.Usage("--accounts and --to can't be used together: a restored file contains no accounts");
+        }
+
         Option? typed = run.Typed.GetValue(_allowsOlder)
             ? _allowsOlder
-            : Array.Find([_before, _at, _input.EpochOption, _to], option => run.Typed.GetValue(option) is not null);
+            : Array.Find([_before, _at, _input.EpochOption, _to, _accounts], option =>
+                run.Typed.GetValue(option) is not null
+            );
         return typed is null || !File.Exists(given)
             ? typed is not null || ArchiveInput.IsArchive(given)
             : throw Failure.Usage(
@@ -78,7 +96,8 @@ internal sealed class ArchiveRestore
     /// <summary>Returns the value of <c>--to</c> for the backup of a state machine, or null if absent.</summary>
     /// <exception cref="FailureException">A flag selects a restore point, but the backup has only one.</exception>
     internal string? DirectoryFor(Invocation run, string given) =>
-        Array.Find([_before, _at, _input.EpochOption], option => run.Typed.GetValue(option) is not null) is { } typed
+        Array.Find([_before, _at, _input.EpochOption, _accounts], option => run.Typed.GetValue(option) is not null)
+            is { } typed
             ? throw Failure.Usage($"{typed.Name} can only be used with an archive, but '{given}' is a file")
             : run.Typed.GetValue(_to);
 
@@ -90,7 +109,9 @@ internal sealed class ArchiveRestore
             // The top level of an archive has a directory for each cluster, named with 16 hexadecimal digits.
             return Directory.Exists(given)
                 && !run.Typed.GetValue(_allowsOlder)
-                && Array.TrueForAll([_before, _at, _input.EpochOption], option => run.Typed.GetValue(option) is null)
+                && Array.TrueForAll([_before, _at, _input.EpochOption, _accounts], option =>
+                    run.Typed.GetValue(option) is null
+                )
                 && !Directory
                     .EnumerateDirectories(given)
                     .Where(static path =>
@@ -123,7 +144,14 @@ internal sealed class ArchiveRestore
     {
         string path = Path.TrimEndingDirectorySeparator(run.Typed.GetValue(_to)!);
         Backup.ThrowIfExists(path, replaces: false, "choose a different path; nothing was written");
-        RestoredDatabase restored = await WriteAsync(run, url, path, cancellation, ReadSelection(run));
+        (RestoredDatabase restored, MetadataRestore metadata) = await ReadAsync(
+            run,
+            url,
+            path,
+            ReadSelection(run),
+            target: null,
+            cancellation
+        );
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("RestoredMoment", json =>
                 {
@@ -137,20 +165,23 @@ internal sealed class ArchiveRestore
                     json.WriteString("time", RestorePointText.ForScripts(restored.Time));
                     json.WriteBoolean("archiveEnds", restored.IsEnd);
                     json.WriteBoolean("older", restored.Fallback is not null);
+                    metadata.Report.Write(json);
                 })
             : run.IsQuiet ? ""
             : $"{path}  {restored.Database.Summary}\ncontains {restored.Place}\n"
+                + metadata.Report.Describe(isPlan: false)
         );
         return 0;
     }
 
-    /// <summary>Restores the selected restore point to the given path.</summary>
-    internal async Task<RestoredDatabase> WriteAsync(
+    /// <summary>Writes the selected restore point to a path, and plans the restore of the metadata.</summary>
+    internal async Task<(RestoredDatabase Data, MetadataRestore Metadata)> ReadAsync(
         Invocation run,
         string url,
         string path,
-        CancellationToken cancellation,
-        TreeSelection? selection = null
+        TreeSelection? selection,
+        RestoreTarget? target,
+        CancellationToken cancellation
     )
     {
         RestorePoint restorePoint = RestorePointText.Read(run, _before, _at);
@@ -163,6 +194,7 @@ internal sealed class ArchiveRestore
             run.Typed.GetValue(_allowsOlder),
             selection,
             path,
+            target,
             cancellation
         );
         if (selection is null && restored.Export?.Totals is not null)
@@ -186,6 +218,89 @@ internal sealed class ArchiveRestore
             run.Inform("the archive ends before the requested time; any later writes are not included");
         }
 
-        return restored;
+        if (target is null)
+        {
+            return (restored, MetadataRestore.Nothing("--to writes only the data"));
+        }
+
+        string origin = restored.Source.Cluster == target.Cluster ? "" : $", of cluster {restored.Source.Cluster}";
+        run.Inform($"read from {url}: {restored.Place}{origin}");
+        return (
+            restored,
+            selection?.Flag is { } flag
+                ? MetadataRestore.Nothing($"{flag} selects only data")
+                : await PlanMetadataAsync(run, archive, restored, restorePoint, target, cancellation)
+        );
+    }
+
+    private AccountSource? ReadAccountSource(Invocation run) =>
+        run.Typed.GetValue(_accounts) switch
+        {
+            null => null,
+            "newest" => AccountSource.Newest,
+            "restore-point" => AccountSource.RestorePoint,
+            "none" => AccountSource.None,
+            var other => throw Failure.Usage($"--accounts: expected newest, restore-point or none, found '{other}'"),
+        };
+
+    private async Task<MetadataRestore> PlanMetadataAsync(
+        Invocation run,
+        OpenArchive archive,
+        RestoredDatabase restored,
+        RestorePoint point,
+        RestoreTarget target,
+        CancellationToken cancellation
+    )
+    {
+        (GroupSource source, AccountSource choice) = (restored.Source, ReadAccountSource(run) ?? AccountSource.Newest);
+        bool restoresAccounts = target.WhyNoAccounts(source.Cluster, choice) is null;
+        if (source.Cluster == target.Cluster && !restoresAccounts)
+        {
+            return MetadataRestore.Nothing("the cluster keeps its own");
+        }
+
+        ClusterMetadata? metadata = restored.Metadata;
+        try
+        {
+            metadata = await ArchiveFailure.CatchAsync(archive, ReadMetadataAsync);
+        }
+        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+        {
+            if (restoresAccounts)
+            {
+                throw new FailureException(
+                    failed.Failure with
+                    {
+                        Message = "the archived accounts can't be read",
+                        Facts = [failed.Failure.Message, .. failed.Failure.Facts],
+                        Outcome = Outcome.NotApplied,
+                        Hints = ["add --accounts none, or --accounts restore-point, which may restore revoked tokens"],
+                    }
+                );
+            }
+
+            run.Inform($"the newest settings and webhooks can't be read: {failed.Failure.Message}");
+        }
+
+        return metadata is not null ? MetadataRestore.Plan(metadata, source.Cluster, target, choice)
+            : restored.Export is null ? MetadataRestore.Nothing("the archived ones are corrupt")
+            : MetadataRestore.Nothing("no readable copy was found; graft run archives them since version 0.4.0");
+
+        async Task<ClusterMetadata?> ReadMetadataAsync()
+        {
+            bool isNewest = point == RestorePoint.Newest && source.Epoch is null;
+            if (restored.Export is not null)
+            {
+                bool isEarlier = choice == AccountSource.RestorePoint && !isNewest;
+                return await new MetadataObjects(source.Store, source.Cluster, source.Keys).FindAsync(
+                    isEarlier ? point.Time ?? restored.Time : DateTimeOffset.MaxValue,
+                    cancellation
+                );
+            }
+
+            return isNewest || choice == AccountSource.RestorePoint || !(restoresAccounts || target.IsNew)
+                ? restored.Metadata
+                : await ArchivedMetadata.ReadNewestAsync(run, source, run.Typed.GetValue(_allowsOlder), cancellation);
+        }
     }
 }

@@ -3,6 +3,7 @@ using Graft.Archive;
 using Graft.Consensus;
 using Graft.Pages;
 using Graft.Programs;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -26,6 +27,9 @@ internal sealed record RestoredDatabase(
     /// <summary>What was restored from the archive of a <c>graft run</c> application; otherwise null.</summary>
     internal TreeExport? Export { get; init; }
 
+    /// <summary>The metadata in the restored SQL database; null if there is none, or if it is unreadable.</summary>
+    internal ClusterMetadata? Metadata { get; init; }
+
     /// <summary>Describes the last write included, for display.</summary>
     internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {RestorePointText.Of(Time)}";
 
@@ -39,6 +43,7 @@ internal sealed record RestoredDatabase(
         bool allowsOlder,
         TreeSelection? selection,
         string path,
+        RestoreTarget? target,
         CancellationToken cancellation
     )
     {
@@ -46,7 +51,11 @@ internal sealed record RestoredDatabase(
         using var scratch = new ScratchDirectory(path);
         return await ArchiveFailure.CatchAsync(archive, async () =>
         {
-            GroupSource source = await input.FindAsync(run, archive, cancellation);
+            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
+            ClusterId? predecessor = target is null
+                ? null
+                : await ArchivedMetadata.FindPredecessorAsync(archive, target, restorePoint, now, cancellation);
+            GroupSource source = await input.FindAsync(run, archive, cancellation, predecessor);
             if (selection is { Database: DatabaseNames.Own })
             {
                 source = selection.IsBundle
@@ -76,6 +85,8 @@ internal sealed record RestoredDatabase(
                 await replay.GoToAsync(restorePoint, cancellation);
             }
 
+            progress.Clear();
+            await using WaitNotice notice = WaitNotice.Begin(run, "checking the restored data");
             TreeExport? export = replay.CreateMachine is null
                 ? null
                 : await TreeExport.WriteAsync(
@@ -105,6 +116,7 @@ internal sealed record RestoredDatabase(
             {
                 Fallback = fallback,
                 Export = export,
+                Metadata = replay.Machine is SqliteStateMachine machine ? ClusterMetadata.Of(machine) : null,
             };
         });
     }

@@ -50,18 +50,22 @@ internal static class ClusterSettingCalls
         );
 
     /// <summary>Sends a command that changes a setting, and throws if the cluster refuses it.</summary>
-    internal static async Task WriteAsync(Connection connection, byte[] command, CancellationToken cancellation)
+    /// <returns>The command's log index.</returns>
+    internal static async Task<ulong> WriteAsync(Connection connection, byte[] command, CancellationToken cancellation)
     {
-        SqlAnswer answer = await connection.CallAsync(
+        (SqlAnswer answer, ulong index) = await connection.CallAsync(
             CallKind.Write,
-            async (client, cancel) => SqlWire.DecodeAnswer((await client.WriteAsync(command, default, cancel)).Answer),
+            async (client, cancel) =>
+            {
+                WriteResult written = await client.WriteAsync(command, default, cancel);
+                return (SqlWire.DecodeAnswer(written.Answer), written.Index.Value);
+            },
             cancellation
         );
-        if (answer.Refusal is { } refusal)
-        {
-            throw new FailureException(
+        return answer.FirstFailure is { } refusal
+            ? throw new FailureException(
                 new Failure(FailureCode.Refused, refusal.Message) { Outcome = Outcome.NotApplied }
-            );
-        }
+            )
+            : index;
     }
 }

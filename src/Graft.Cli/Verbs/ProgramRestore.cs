@@ -32,18 +32,27 @@ internal sealed class ProgramRestore(
         }
 
         using var scratch = new ScratchDirectory();
-        Source source = await ReadAsync(run, given, selection, target, scratch, cancellationToken);
+        Source source = await ReadAsync(run, connection, given, selection, target, scratch, cancellationToken);
         string[] replaced = source.Database is { } database ? [database] : [.. source.Totals!.Roots];
 
         // A SQLite file that isn't replicated as a database yet can be saved only together with the other files.
         string? savedDatabase = source.Database is { } name && target.Databases.ContainsKey(name) ? name : null;
         string? safety = FindSafetyCopy(run, savedDatabase, target);
-        string plan = Describe(given, source, replaced, target, safety);
+        RestoreSpace space = await RestoreSpace.CheckAsync(
+            run,
+            connection,
+            source.Bytes,
+            target.Bytes,
+            cancellationToken
+        );
+        RestoreReport report = source.Metadata.Report;
+        string plan =
+            Describe(given, source, replaced, target, safety) + space.Describe() + report.Describe(isPlan: true);
         if (run.Typed.GetValue(flags.DryRun))
         {
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? Json("ApplicationRestorePlan", given, source, replaced, safety, index: null)
+                    ? Json("ApplicationRestorePlan", given, source, replaced, safety, space, index: null)
                     : $"{plan}nothing was changed\n"
             );
             return true;
@@ -77,12 +86,14 @@ internal sealed class ProgramRestore(
             undo = $"to undo: {run.Terminal.Name} restore {ShellWord.Of(path)}{flag}\n";
         }
 
+        await source.Metadata.BeforeDataAsync(connection, cancellationToken);
         ulong index = await UploadAsync(run, target, source, cancellationToken);
+        await source.Metadata.AfterDataAsync(connection, cancellationToken);
         await run.Terminal.Out.WriteAsync(
             run.IsJson
-                ? Json("ApplicationRestored", given, source, replaced, safety, index)
+                ? Json("ApplicationRestored", given, source, replaced, safety, space: null, index)
                 : $"restored {string.Join(", ", replaced)} from {given} at index {Words.Number(index)}: "
-                    + $"{source.Summary}\n{undo}"
+                    + $"{source.Summary}\n{(run.IsQuiet ? "" : report.Describe(isPlan: false))}{undo}"
         );
         return true;
     }
@@ -283,11 +294,12 @@ internal sealed class ProgramRestore(
         Source source,
         string[] replaced,
         string? safety,
+        RestoreSpace? space,
         ulong? index
     ) => JsonText.OfKind(kind, json =>
         {
             json.WriteString("file", given);
-            json.WriteNumber("bytes", source.Totals?.Bytes ?? new FileInfo(source.Path).Length);
+            json.WriteNumber("bytes", source.Bytes);
             json.WriteNumber("databases", source.Totals?.Databases ?? 1);
             json.WriteNumber("files", source.Totals?.Files ?? 0);
             json.WriteStartArray("replaced");
@@ -298,10 +310,14 @@ internal sealed class ProgramRestore(
             {
                 json.WriteNumber("index", at);
             }
+
+            source.Metadata.Report.Write(json);
+            space?.Write(json);
         });
 
     private async Task<Source> ReadAsync(
         Invocation run,
+        Connection connection,
         string given,
         TreeSelection selection,
         ProgramTarget target,
@@ -318,19 +334,19 @@ internal sealed class ProgramRestore(
 
         if (archive.IsArchiveRestore(run, given))
         {
-            RestoredDatabase restored = await archive.WriteAsync(
+            (RestoredDatabase restored, MetadataRestore metadata) = await archive.ReadAsync(
                 run,
                 given,
                 scratch.PathOf("archived"),
-                cancellationToken,
-                selection
+                selection,
+                await RestoreTarget.QueryAsync(run, connection, hasTables: null, isDamaged: false, cancellationToken),
+                cancellationToken
             );
-            run.Inform($"read from {given}: {restored.Place}");
             LocalDatabase file = restored.Database;
             if (restored.Export?.Totals is { } totals)
             {
                 ThrowIfUnknown(totals.Roots, target);
-                return new Source(file.Path, file.Summary, Database: null, totals);
+                return new Source(file.Path, file.Summary, Database: null, totals) { Metadata = metadata };
             }
 
             // In version 0.2.0, graft run archived only the node's own database, which is normally empty.
@@ -350,7 +366,10 @@ internal sealed class ProgramRestore(
                 restored.Export?.Name is { } path && target.Databases.ContainsKey(path)
                     ? path
                     : selection.Database ?? restored.Export?.Name;
-            return new Source(file.Path, file.Summary, ChooseDatabase(target, name), Totals: null);
+            return new Source(file.Path, file.Summary, ChooseDatabase(target, name), Totals: null)
+            {
+                Metadata = metadata,
+            };
         }
 
         if (selection.Root is not null)
@@ -387,5 +406,10 @@ internal sealed class ProgramRestore(
     }
 
     /// <summary>The file to upload: one database, or a bundle with the given totals.</summary>
-    private sealed record Source(string Path, string Summary, string? Database, TreeTotals? Totals);
+    private sealed record Source(string Path, string Summary, string? Database, TreeTotals? Totals)
+    {
+        internal MetadataRestore Metadata { get; init; } = MetadataRestore.OfBackup();
+
+        internal long Bytes => Totals?.Bytes ?? new FileInfo(Path).Length;
+    }
 }

@@ -38,9 +38,10 @@ internal static class RestoreVerb
             ],
             Remarks =
             [
-                "The restore is atomic: either all nodes replace their data or none does. The",
-                "cluster keeps its current users, tokens and members. Before you restore, stop",
-                "all applications that write to the cluster, because any write made before the",
+                "The data is replaced atomically: either on all nodes or on none. From an",
+                "archive, a new cluster also receives the users, tokens, settings and paused",
+                "webhooks. A cluster that has users keeps its own. Before you restore, stop all",
+                "applications that write to the cluster, because any write made before the",
                 "restore completes is lost.",
                 "When you restore from an archive, graft restore uses the latest restore point by",
                 "default. To choose an earlier point, use --before or --at. If the requested",
@@ -88,21 +89,14 @@ internal static class RestoreVerb
             }
 
             using var scratch = new ScratchDirectory();
-            string file = given;
-            if (isArchive)
+            bool usesLocalTime = false;
+            LocalDatabase? source = null;
+            if (!isArchive)
             {
-                file = scratch.PathOf("archived.db");
-                run.Inform($"read from {given}: {(await archive.WriteAsync(run, given, file, cancellation)).Place}");
+                await using WaitNotice notice = WaitNotice.Begin(run, $"checking {given}");
+                source = Read(given, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out usesLocalTime, run.Inform);
             }
 
-            LocalDatabase source = Read(
-                file,
-                scratch,
-                run.SqliteLibrary,
-                SqlTimeZone.Utc,
-                out bool usesLocalTime,
-                run.Inform
-            );
             (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = ([], 0, false, 0);
             bool isUnreadable = false;
             try
@@ -125,6 +119,24 @@ internal static class RestoreVerb
                 isUnreadable = true;
             }
 
+            var metadata = MetadataRestore.OfBackup();
+            if (source is null)
+            {
+                bool hasTables = isUnreadable || tables.Count > 0;
+                RestoreTarget target = await RestoreTarget.QueryAsync(
+                    run,
+                    connection,
+                    hasTables,
+                    isUnreadable,
+                    cancellation
+                );
+                target = target with { ForeignKeys = isUnreadable ? null : enforcesKeys };
+                string file = scratch.PathOf("archived.db");
+                (_, metadata) = await archive.ReadAsync(run, given, file, selection: null, target, cancellation);
+                source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _);
+                File.Delete(file);
+            }
+
             if (
                 usesLocalTime
                 && await ClusterTimeZone.GetAsync(run, connection, cancellation) is { Length: > 0 } name
@@ -132,7 +144,7 @@ internal static class RestoreVerb
             )
             {
                 SqlTimeZone zone = ClusterTimeZone.Find(name, "the cluster's time zone");
-                source = Read(file, scratch, run.SqliteLibrary, zone, out _);
+                source = Read(given, scratch, run.SqliteLibrary, zone, out _);
             }
 
             string? safety =
@@ -154,12 +166,17 @@ internal static class RestoreVerb
                 run.Inform($"{given} has foreign key violations, which will be restored unchanged:\n  {broken}");
             }
 
-            string plan = Describe(connection, given, source, tables, bytes, safety);
+            RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, source.Bytes, null, cancellation);
+            RestoreReport report = metadata.Report;
+            string plan =
+                Describe(connection, given, source, tables, bytes, safety)
+                + space.Describe()
+                + report.Describe(isPlan: true);
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson
-                        ? Json("RestorePlan", given, source, tables, safety, null)
+                        ? Json("RestorePlan", given, source, tables, safety, report, space, null)
                         : $"{plan}nothing was changed\n"
                 );
                 return 0;
@@ -179,6 +196,7 @@ internal static class RestoreVerb
                 run.Inform($"safety copy: {backup.Database.Path}  {backup.Database.Summary}");
             }
 
+            await metadata.BeforeDataAsync(connection, cancellation);
             (ulong at, string? warning) = await DatabaseUpload.LoadAsync(
                 run,
                 connection,
@@ -191,10 +209,12 @@ internal static class RestoreVerb
                 await run.Terminal.Error.WriteLineAsync($"warning: {PlainText.Of(warning)}");
             }
 
+            await metadata.AfterDataAsync(connection, cancellation);
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, at, warning)
+                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, report, null, at, warning)
                     : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
+                        + (run.IsQuiet ? "" : report.Describe(isPlan: false))
                         + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
             );
             return 0;
@@ -476,6 +496,8 @@ internal static class RestoreVerb
         LocalDatabase source,
         IReadOnlyList<string>? tables,
         string? safety,
+        RestoreReport report,
+        RestoreSpace? space,
         ulong? index,
         string? warning = null
     ) => JsonText.OfKind(kind, json =>
@@ -510,5 +532,8 @@ internal static class RestoreVerb
             {
                 json.WriteString("warning", warning);
             }
+
+            report.Write(json);
+            space?.Write(json);
         });
 }

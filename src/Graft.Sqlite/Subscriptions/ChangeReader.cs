@@ -7,7 +7,7 @@ internal static class ChangeReader
     private const long ScannedBytesMax = 4 << 20;
 
     // The first position is a time in microseconds. This is one in 1973.
-    private const long PositionMin = 100_000_000_000_000;
+    internal const long PositionMin = 100_000_000_000_000;
 
     /// <exception cref="ChangeStreamException">The query is refused.</exception>
     internal static ChangePage Read(SqliteConnection connection, ChangeQuery query, ChangeFilter filter)

@@ -21,6 +21,9 @@ internal sealed class WebhookStore
     /// <summary>A task that completes when <see cref="Current"/> is next loaded.</summary>
     internal Task Next => Volatile.Read(ref _next).Task;
 
+    /// <summary>Returns the error for adding a webhook whose name is in use.</summary>
+    internal static string Exists(string name) => $"webhook {name} already exists";
+
     /// <summary>Applies a change in the open transaction.</summary>
     /// <returns>The reason for rejecting the change; null on success.</returns>
     internal static string? Apply(WriterSession session, WebhookChange change)
@@ -71,7 +74,7 @@ internal sealed class WebhookStore
             null when ReadAll(session.Connection).Count >= CountMax =>
                 $"a cluster can have at most {CountMax} webhooks; remove one first",
             null => null,
-            _ when webhook.Revision == 1 => $"webhook {webhook.Name} already exists",
+            _ when webhook.Revision == 1 => Exists(webhook.Name),
             _ when stored.Id != webhook.Id || stored.Revision + 1 != webhook.Revision =>
                 $"webhook {webhook.Name} was changed concurrently; try again",
             _ => null,

@@ -1,0 +1,72 @@
+using Graft.Archive;
+using Graft.Consensus;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>Finds the cluster that a new one replaces in an archive, and reads its metadata.</summary>
+internal static class ArchivedMetadata
+{
+    private static readonly TimeSpan NewClusterAge = TimeSpan.FromDays(1);
+
+    /// <summary>Returns the archived cluster that the target replaces; null if the operator must choose.</summary>
+    /// <remarks>A new cluster with the old configuration adds its own history to the same archive.</remarks>
+    internal static async Task<ClusterId?> FindPredecessorAsync(
+        OpenArchive archive,
+        RestoreTarget target,
+        RestorePoint point,
+        DateTimeOffset now,
+        CancellationToken cancellation
+    )
+    {
+        IReadOnlyList<ClusterId> clusters = await archive.ListAsync(cancellation);
+        if (target.Cluster is not { } own || clusters.Where(id => id != own).ToArray() is not [var other])
+        {
+            return null;
+        }
+
+        if (target.IsRestoring(other) || target.HasTables == false)
+        {
+            return target.IsRestoring(other) || target.Accounts is { Accounts.IsEmpty: true } ? other : null;
+        }
+
+        // An application's data may be in use, and then an earlier point probably refers to its own history.
+        if (!target.IsNew || point != RestorePoint.Newest)
+        {
+            return null;
+        }
+
+        MetadataName[] uploads = await new MetadataObjects(archive.Store, own, archive.Keys).ListAsync(cancellation);
+        return Array.TrueForAll(uploads, each => now - each.Time < NewClusterAge) ? other : null;
+    }
+
+    /// <summary>Replays a SQL database to its newest state, and returns the metadata.</summary>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="source">The archived group.</param>
+    /// <param name="allowsOlder">Whether the newest restorable state will do, if later writes are lost.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    internal static async Task<ClusterMetadata> ReadNewestAsync(
+        Invocation run,
+        GroupSource source,
+        bool allowsOlder,
+        CancellationToken cancellation
+    )
+    {
+        using var scratch = new ScratchDirectory();
+        using var progress = new ReplayProgress(run);
+        source = source with { Epoch = null, UploadClock = run.Terminal.Time };
+        await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
+        if (!allowsOlder)
+        {
+            await replay.GoToAsync(RestorePoint.Newest, cancellation);
+        }
+        else if (await replay.GoToOrBeforeAsync(RestorePoint.Newest, cancellation) is not null)
+        {
+            progress.Clear();
+            run.Inform($"changes to the accounts after {RestorePointText.Of(replay.Time)} are lost");
+        }
+
+        return ClusterMetadata.Of((SqliteStateMachine)replay.Machine)
+            ?? throw new InvalidDataException("The accounts in the newest archived state are corrupt.");
+    }
+}

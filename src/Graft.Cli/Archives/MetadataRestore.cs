@@ -1,0 +1,272 @@
+using System.Security.Cryptography;
+using Graft.Archive;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>Plans and performs the restore of accounts, settings and webhooks (docs/reference/restores.md).</summary>
+/// <remarks>
+/// This sends the same commands as an administrator would, so the nodes authorize and audit each one, and may run an
+/// older release. Every step can be repeated.
+/// </remarks>
+internal sealed class MetadataRestore
+{
+    private const string Accounts = "accounts";
+    private const string Settings = "settings";
+    private const string Webhooks = "webhooks";
+    private const string NoneArchived = "the archived cluster had none";
+
+    private readonly List<byte[]> _settings = [];
+    private readonly List<Webhook> _webhooks = [];
+    private (AccountList List, string Marker)? _accounts;
+
+    private MetadataRestore() { }
+
+    internal RestoreReport Report { get; } = new();
+
+    /// <summary>The plan for a backup file or directory.</summary>
+    internal static MetadataRestore OfBackup() => Nothing("a backup has none");
+
+    /// <summary>Returns a plan that restores only the data.</summary>
+    internal static MetadataRestore Nothing(string reason)
+    {
+        var plan = new MetadataRestore();
+        Array.ForEach([Accounts, Settings, Webhooks], item => plan.Report.Omit(item, reason));
+        return plan;
+    }
+
+    internal static MetadataRestore Plan(
+        ClusterMetadata archived,
+        ClusterId source,
+        RestoreTarget target,
+        AccountSource choice
+    )
+    {
+        var plan = new MetadataRestore();
+        AccountList list = archived.Accounts;
+        if ((list.Accounts.IsEmpty ? NoneArchived : target.WhyNoAccounts(source, choice)) is { } reason)
+        {
+            plan.Report.Omit(Accounts, reason);
+        }
+        else
+        {
+            plan._accounts = (list, RestoreTarget.MarkerOf(source));
+            plan.Report.Include(
+                Accounts,
+                $"{Words.Count(list.Accounts.Count, "user")}, {Words.Count(list.Tokens.Count, "token")}"
+            );
+        }
+
+        bool isNew = target.IsNew && source != target.Cluster;
+        plan.PlanSettings(archived, target, isNew);
+        plan.PlanWebhooks(archived.Webhooks, target, isNew);
+        return plan;
+    }
+
+    /// <summary>
+    /// Restores the settings and webhooks. Row changes must be on before the load, so that the load records the reset
+    /// with which the webhooks resume.
+    /// </summary>
+    internal async Task BeforeDataAsync(Connection connection, CancellationToken cancellation)
+    {
+        foreach (byte[] command in _settings)
+        {
+            await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
+        }
+
+        foreach (Webhook webhook in _webhooks)
+        {
+            try
+            {
+                byte[] command = WebhookCodec.Encode(new WebhookChange.Put(webhook));
+                await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
+            }
+            catch (FailureException refused) when (refused.Failure.Message == WebhookStore.Exists(webhook.Name))
+            {
+                // An interrupted restore has added it, or the operator has.
+            }
+        }
+    }
+
+    /// <summary>Restores the accounts. They come last, so that no application connects to an empty database.</summary>
+    internal async Task AfterDataAsync(Connection connection, CancellationToken cancellation)
+    {
+        if (_accounts is not var (archived, marker))
+        {
+            return;
+        }
+
+        try
+        {
+            AccountList present = await AccountEdit.ListAsync(connection, cancellation);
+            ulong revision = present.Revision;
+            foreach (AccountChange change in ListChanges(archived, present, marker))
+            {
+                byte[] command = SqlWire.Encode(change with { Expected = revision });
+                revision = await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
+            }
+        }
+        catch (FailureException failed)
+        {
+            throw new FailureException(
+                failed.Failure with
+                {
+                    Message = "the data was restored, but the accounts are incomplete",
+                    Facts = [failed.Failure.Message, .. failed.Failure.Facts],
+                    Outcome = Outcome.None,
+                    Hints = ["repeat the restore with --yes, before applications write to the cluster"],
+                }
+            );
+        }
+    }
+
+    private static IEnumerable<AccountChange> ListChanges(AccountList archived, AccountList present, string marker)
+    {
+        yield return new AccountChange.Put(0, marker, AccountRights.None, null);
+        foreach (Account account in archived.Accounts.Values.Where(each => !present.Accounts.ContainsKey(each.Name)))
+        {
+            yield return new AccountChange.Put(0, account.Name, account.Rights, account.Password);
+        }
+
+        foreach (AccountToken token in archived.Tokens.Values.Where(each => !present.Tokens.ContainsKey(each.Id)))
+        {
+            yield return new AccountChange.AddToken(0, token);
+        }
+
+        yield return new AccountChange.Remove(0, marker);
+    }
+
+    private static string? OnOrOff(bool? value) => value is { } isOn ? (isOn ? "on" : "off") : null;
+
+    private static IEnumerable<ArchivedSetting> ListSettings(ClusterMetadata archived, NodeVitals leader)
+    {
+        if (archived.TimeZone is { } zone)
+        {
+            string? current = leader.TimeZone.Length > 0 ? leader.TimeZone : null;
+            yield return new(
+                SettingCatalog.TimeZone.Key,
+                zone.Name,
+                current,
+                SqlTimeZone.Utc.Name,
+                SqlWire.Encode(zone)
+            );
+        }
+
+        if (archived.DropTableCascade is { } cascades)
+        {
+            byte[] command = SqlWire.EncodeDropTableCascade(cascades);
+            yield return new(
+                DropTableCascade.Key,
+                OnOrOff(cascades)!,
+                OnOrOff(leader.DropTableCascade),
+                "off",
+                command
+            );
+        }
+
+        yield return new(
+            ClusterChangeRetention.Key,
+            ClusterChangeRetention.Format(archived.Changes),
+            leader.ReplicatesEffects == true ? ClusterChangeRetention.Format(ClusterChangeRetention.Of(leader)) : null,
+            ClusterChangeRetention.Format(null),
+            SqlWire.EncodeChangeRetention(archived.Changes)
+        );
+        if (archived.Settings is not { } values)
+        {
+            yield break;
+        }
+
+        foreach (ClusterSetting setting in ClusterSetting.All)
+        {
+            yield return new(
+                setting.Key,
+                ClusterSetting.Format(values[setting]),
+                ClusterSettingCalls.Of(leader) is { } own ? ClusterSetting.Format(own[setting]) : null,
+                ClusterSetting.Format(setting.Initial),
+                setting.EncodeCommand(values[setting])
+            );
+        }
+    }
+
+    private void PlanSettings(ClusterMetadata archived, RestoreTarget target, bool isNew)
+    {
+        List<string> restored = [];
+        List<string> omitted = [];
+        foreach (ArchivedSetting setting in ListSettings(archived, target.Leader))
+        {
+            string text = $"{setting.Key}={setting.Value}";
+            if (setting.Value == (setting.Current ?? setting.Default))
+            {
+                restored.AddRange(setting.Value == setting.Default ? [] : [text]);
+            }
+            else if (isNew && setting.Current == setting.Default)
+            {
+                restored.Add(text);
+                _settings.Add(setting.Command);
+            }
+            else
+            {
+                omitted.Add(
+                    $"{text} (the cluster {(setting.Current is { } own ? $"keeps {own}" : "doesn't support it")})"
+                );
+            }
+        }
+
+        if (target.ForeignKeys is { } enforces && archived.ForeignKeys == !enforces)
+        {
+            string value = OnOrOff(!enforces)!;
+            omitted.Add($"foreign-keys={value} (restart every node with --foreign-keys {value})");
+        }
+
+        omitted.ForEach(reason => Report.Omit(Settings, reason));
+        if (restored.Count > 0 || omitted.Count == 0)
+        {
+            Report.Include(Settings, restored.Count > 0 ? string.Join(", ", restored) : "the defaults");
+        }
+    }
+
+    private void PlanWebhooks(IReadOnlyList<Webhook> archived, RestoreTarget target, bool isNew)
+    {
+        if (archived.Count == 0 || !isNew)
+        {
+            Report.Omit(Webhooks, archived.Count == 0 ? NoneArchived : "the cluster keeps its own");
+            return;
+        }
+
+        // The rule set that added cluster settings also added part limits and copies of rows.
+        bool isUpgraded = ClusterSettingCalls.Of(target.Leader) is not null;
+        foreach (Webhook webhook in archived)
+        {
+            if (target.Leader.ReplicatesEffects != true || (webhook.IncludesRows && !isUpgraded))
+            {
+                string requirement = webhook.IncludesRows ? ClusterSetting.Requirement : "effects replication";
+                Report.Omit(Webhooks, $"{webhook.Name} (requires {requirement})");
+                continue;
+            }
+
+            // The old cluster's positions mean nothing here, and a new ID keeps the message IDs unique.
+            _webhooks.Add(
+                webhook with
+                {
+                    Id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)),
+                    Revision = 1,
+                    Cluster = target.Cluster?.Value ?? 0,
+                    PartLimits = isUpgraded && webhook.PartLimits is [.., var last] ? [new(0, 0, last.Bytes)] : [],
+                    SplitAt = default,
+                    Progress = new(ChangeReader.PositionMin) { IsSuspended = true, NeedsCopy = webhook.IncludesRows },
+                }
+            );
+        }
+
+        if (_webhooks.Count > 0)
+        {
+            string state = target.Leader.Webhooks > 0 ? "paused, unless the cluster already has that name" : "paused";
+            Report.Include(Webhooks, $"{string.Join(", ", _webhooks)} ({state})");
+        }
+    }
+
+    /// <summary>An archived value, and the cluster's current one (null if the setting is unsupported).</summary>
+    private sealed record ArchivedSetting(string Key, string Value, string? Current, string Default, byte[] Command);
+}

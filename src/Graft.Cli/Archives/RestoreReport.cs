@@ -1,0 +1,44 @@
+using System.Text.Json;
+
+namespace Graft.Cli;
+
+/// <summary>Lists what a restore does and doesn't bring back besides the data.</summary>
+internal sealed class RestoreReport
+{
+    private readonly List<(string Item, bool IsRestored, string Detail)> _lines = [];
+
+    internal void Include(string item, string detail) => _lines.Add((item, true, detail));
+
+    internal void Omit(string item, string reason) => _lines.Add((item, false, reason));
+
+    /// <summary>Formats one line for each item. Items with the same detail share a line.</summary>
+    internal string Describe(bool isPlan) =>
+        string.Concat(
+            _lines
+                .OrderBy(static line => !line.IsRestored)
+                .GroupBy(static line => (line.IsRestored, line.Detail), static line => line.Item)
+                .Select(items =>
+                {
+                    string label =
+                        !items.Key.IsRestored ? "not restored"
+                        : isPlan ? "to restore"
+                        : "restored";
+                    return $"  {label, -12}  {string.Join(", ", items)}: {PlainText.Of(items.Key.Detail)}\n";
+                })
+        );
+
+    internal void Write(Utf8JsonWriter json)
+    {
+        json.WriteStartArray("metadata");
+        foreach ((string item, bool isRestored, string detail) in _lines)
+        {
+            json.WriteStartObject();
+            json.WriteString("item", item);
+            json.WriteBoolean("restored", isRestored);
+            json.WriteString("detail", detail);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+}

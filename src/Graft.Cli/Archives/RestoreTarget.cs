@@ -1,0 +1,96 @@
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>The state of a cluster that decides which metadata it receives from an archive.</summary>
+/// <param name="Cluster">The cluster's ID.</param>
+/// <param name="Leader">The leader's report, which contains the settings.</param>
+/// <param name="Accounts">The accounts; null if this client can't read them.</param>
+/// <param name="HasSecret">Whether the nodes have a cluster secret, without which they accept no accounts.</param>
+/// <param name="HasTables">Whether the database has tables; null under <c>graft run</c>.</param>
+internal sealed record RestoreTarget(
+    ClusterId? Cluster,
+    NodeVitals Leader,
+    AccountList? Accounts,
+    bool HasSecret,
+    bool? HasTables
+)
+{
+    /// <summary>Whether foreign keys are enforced; null if that is unknown.</summary>
+    internal bool? ForeignKeys { get; init; }
+
+    /// <summary>
+    /// Whether the cluster isn't in use yet. An application creates data as soon as it starts, so under
+    /// <c>graft run</c> only the accounts count.
+    /// </summary>
+    internal bool IsNew => HasTables is { } hasTables ? !hasTables : Accounts is { Accounts.IsEmpty: true };
+
+    /// <summary>
+    /// Returns the name of the user that exists while accounts are being restored. Without it, a repeated restore
+    /// couldn't distinguish a token that is still missing from one that was revoked since.
+    /// </summary>
+    internal static string MarkerOf(ClusterId source) => $"unfinished-restore-{source}";
+
+    internal static async Task<RestoreTarget> QueryAsync(
+        Invocation run,
+        Connection connection,
+        bool? hasTables,
+        bool isDamaged,
+        CancellationToken cancellation
+    )
+    {
+        NodeVitals leader = await QuerySettingsAsync(run, connection, cancellation);
+        AccountList? accounts = null;
+        try
+        {
+            accounts =
+                isDamaged || leader.Damage.Length > 0 ? null : await AccountEdit.ListAsync(connection, cancellation);
+        }
+        catch (FailureException denied) when (denied.Failure.Code == FailureCode.Auth)
+        {
+            // The client is one of the cluster's users, but not an administrator.
+        }
+
+        // Version 0.3.0 doesn't report whether it has a secret.
+        bool hasSecret = AccessRules.Authentication.Text(leader) is { } mode
+            ? mode != AccessRules.NoSecret
+            : run.Credential is not null;
+        return new(connection.Client.Cluster, leader, accounts, hasSecret, hasTables);
+    }
+
+    /// <summary>Returns whether a restore of a cluster's accounts was interrupted.</summary>
+    internal bool IsRestoring(ClusterId source) => Accounts?.Accounts.ContainsKey(MarkerOf(source)) == true;
+
+    /// <summary>Returns why a cluster's archived accounts aren't restored; null if they are.</summary>
+    internal string? WhyNoAccounts(ClusterId source, AccountSource choice) =>
+        choice == AccountSource.None ? "--accounts is none"
+        : IsRestoring(source) ? null
+        : Accounts is not { Accounts.IsEmpty: true } || (source == Cluster && choice == AccountSource.Newest)
+            ? "the cluster keeps its own"
+        : HasSecret ? null
+        : "the nodes have no --secret-file, so anyone can connect";
+
+    // Behind a tunnel or a load balancer, the leader's own address is unreachable. Other nodes have the settings too.
+    private static async Task<NodeVitals> QuerySettingsAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            if (await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation) is { } leader)
+            {
+                return leader;
+            }
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Unreachable)
+        {
+            // The next call reports the error if the seed is unreachable too.
+        }
+
+        return (await NodeReport.QueryAsync(run, run.Seeds.Addresses[0], run.Timeout, false, cancellation)).Vitals;
+    }
+}

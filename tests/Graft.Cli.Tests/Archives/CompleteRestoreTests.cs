@@ -1,0 +1,216 @@
+using Graft.Archive;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests which accounts, settings and webhooks a cluster receives from an archive.</summary>
+public sealed class CompleteRestoreTests : IDisposable
+{
+    private readonly ScratchDirectory _scratch = new();
+    private readonly string _archive;
+    private ClusterId _lost;
+    private string _beforeRevocation = "";
+
+    public CompleteRestoreTests()
+    {
+        _archive = _scratch.CreateDirectory("archive");
+        File.WriteAllText(Secret, new string('s', 32));
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Secret => _scratch.PathOf("secret");
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Fact]
+    public async Task A_new_cluster_with_the_same_archive_receives_the_newest_metadata()
+    {
+        await LoseClusterAsync();
+        string[] history = ListHistory();
+        await using GraftServer server = await StartAsync("new", _archive);
+        SqliteStateMachine machine = server.Database.Machine;
+        await RunAsync(server, "configuration", "set", "write-lock=9s");
+        await RunAsync(server, "archive", "snapshot");
+
+        string plan = await RunAsync(server, "restore", _archive, "--dry-run");
+        Assert.Contains("to restore    accounts: 1 user, 1 token", plan, StringComparison.Ordinal);
+        Assert.Contains("write-lock=5s (the cluster keeps 9s)", plan, StringComparison.Ordinal);
+        Assert.Null(machine.ChangeRetention);
+        await RunAsync(server, "restore", _archive, "--before", _beforeRevocation);
+
+        await QueryAsync(server, "kept", 0);
+        await QueryAsync(server, "revoked", FailureCode.Auth);
+        Assert.Equal(["app"], machine.Accounts.Accounts.Keys);
+        Assert.Equal(TimeSpan.FromHours(2), machine.TimeZone!.OffsetAt(DateTimeOffset.UnixEpoch));
+        Assert.True(machine.DropTableCascade);
+        Assert.Equal("write-time-limit=0 write-lock=9000", machine.ClusterSettings!.ToText());
+        Webhook webhook = Assert.Single(machine.Webhooks.Current);
+        Assert.Equal((true, server.Node.Cluster.Value), (webhook.Progress.IsSuspended, webhook.Cluster));
+        var resumed = new ChangeStreamOptions { From = webhook.Progress.Position };
+        Assert.Equal(
+            RowChangeKind.Reset,
+            (await server.Database.ReadChangesAsync(resumed, Token).FirstAsync(Token)).Kind
+        );
+        Assert.Equal(history, ListHistory());
+
+        // The cluster is now in use, so the command no longer guesses which history is meant.
+        await ExpectAsync(server, FailureCode.Usage, "restore", _archive, "--dry-run", "--timeout", "4m");
+    }
+
+    [Fact]
+    public async Task An_interrupted_restore_is_finished_but_a_finished_one_revives_no_token()
+    {
+        await LoseClusterAsync();
+        await using GraftServer server = await StartAsync("new", archive: null);
+        string[] restore = ["restore", _archive, "--before", _beforeRevocation, "--yes", "--no-safety-copy"];
+        await RunAsync(server, [.. restore, "--accounts", "none"]);
+        Assert.Empty(server.Database.Machine.Accounts.Accounts);
+
+        // The webhook and the first user exist, but no data and no token.
+        await RunAsync(server, "command", "DROP TABLE t");
+        await RunAsync(server, "user", "add", RestoreTarget.MarkerOf(_lost), "read", "--no-password");
+        await RunAsync(server, "user", "add", "app", "read", "--no-password");
+        await RunAsync(server, [.. restore, "--accounts", "restore-point"]);
+        await QueryAsync(server, "revoked", 0);
+
+        await RevokeAsync(server, "kept");
+        Assert.Contains(
+            "accounts, webhooks: the cluster keeps its own",
+            await RunAsync(server, restore),
+            StringComparison.Ordinal
+        );
+        await QueryAsync(server, "kept", FailureCode.Auth);
+    }
+
+    [Fact]
+    public async Task An_application_gets_its_accounts_back()
+    {
+        await using (ApplicationServer lost = await ApplicationServer.StartAsync(Configure, "shop.db"))
+        {
+            await RunAsync(lost.Server, "restore", lost.WriteDatabase("shop.db", "CREATE TABLE t(a)"), "--yes");
+            await AddTokensAsync(lost.Server);
+            await RunAsync(lost.Server, "configuration", "set", "time-zone=+02:00");
+            await RevokeAsync(lost.Server, "revoked");
+            await RunAsync(lost.Server, "archive", "snapshot");
+            _lost = lost.Server.Node.Cluster;
+        }
+
+        await using ApplicationServer node = await ApplicationServer.StartAsync(Configure, "shop.db");
+        await RunAsync(node.Server, "archive", "snapshot");
+        string newest = Directory
+            .GetFiles(Path.Join(_archive, MetadataName.PrefixOf(_lost)))
+            .Max(StringComparer.Ordinal)!;
+        File.Move(newest, _scratch.PathOf("intact"));
+        await File.WriteAllTextAsync(newest, "corrupt", Token);
+        await ExpectAsync(node.Server, FailureCode.Error, "restore", _archive, "--yes", "--timeout", "4m");
+        await new TestTerminal().ExpectAsync(1, "archive", "verify", _archive, "--cluster-id", $"{_lost}");
+        Assert.Equal(0, node.Stops);
+        File.Move(_scratch.PathOf("intact"), newest, overwrite: true);
+
+        await RunAsync(node.Server, "restore", _archive, "--yes");
+
+        await QueryAsync(node.Server, "kept", 0);
+        await QueryAsync(node.Server, "revoked", FailureCode.Auth);
+        Assert.Equal(TimeSpan.FromHours(2), node.Server.Database.Machine.TimeZone!.OffsetAt(DateTimeOffset.UnixEpoch));
+
+        void Configure(ServerOptions options) => (options.Archive, options.SecretFile) = (_archive, Secret);
+    }
+
+    [Fact]
+    public async Task Data_that_exceeds_a_disk_is_refused()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        (Terminal terminal, var globals) = (new TestTerminal().Terminal, new Globals());
+        string[] typed = ["restore", "x.db", "-c", server.Peer, "--timeout", "4m"];
+        var run = new Invocation(GraftTree.Build(globals, terminal).Parse(typed), globals, terminal);
+        await using var connection = new Connection(run);
+
+        FailureException refused = await Assert.ThrowsAsync<FailureException>(() =>
+            RestoreSpace.CheckAsync(run, connection, 1L << 55, applicationBytes: null, Token)
+        );
+
+        Assert.StartsWith("not enough disk space", refused.Failure.Message, StringComparison.Ordinal);
+    }
+
+    private string[] ListHistory() =>
+        [
+            .. new DirectoryInfo(Path.Join(_archive, ObjectName.OfCluster(_lost)))
+                .EnumerateFiles("*", SearchOption.AllDirectories)
+                .Select(static file => $"{file.FullName} {file.LastWriteTimeUtc.Ticks}")
+                .Order(StringComparer.Ordinal),
+        ];
+
+    private async Task LoseClusterAsync()
+    {
+        await using GraftServer server = await StartAsync("lost", _archive);
+        _lost = server.Node.Cluster;
+        await RunAsync(server, "command", "CREATE TABLE t(a)");
+        foreach (
+            string setting in (string[])
+                ["time-zone=+02:00", "drop-table-cascade=on", "changes=on", "write-time-limit=0"]
+        )
+        {
+            await RunAsync(server, "configuration", "set", setting);
+        }
+
+        // No row changes afterwards, so the active webhook sends nothing.
+        await RunAsync(server, "webhook", "add", "audit", $"http://{server.Address}/");
+        await AddTokensAsync(server);
+        await RunAsync(server, "archive", "snapshot");
+        using var store = new FolderStore(_archive, TimeProvider.System);
+        Inventory inventory = await new InventoryReader(store, _lost, ArchiveKeys.None).ReadAsync(Token);
+        _beforeRevocation = $"{inventory.Histories[0].Bases[^1].Last.Next.Value}";
+        await RevokeAsync(server, "revoked");
+        await RunAsync(server, "archive", "snapshot");
+    }
+
+    private async Task AddTokensAsync(GraftServer server)
+    {
+        await RunAsync(server, "user", "add", "app", "read", "--no-password");
+        foreach (string name in (string[])["kept", "revoked"])
+        {
+            string token = await RunAsync(server, "token", "create", "app", "--note", name);
+            await File.WriteAllTextAsync(_scratch.PathOf(name), token, Token);
+        }
+    }
+
+    private async Task RevokeAsync(GraftServer server, string name)
+    {
+        await server.Node.Group().WaitAsync(cancellation: Token);
+        string id = server.Database.Machine.Accounts.Tokens.Values.Single(each => each.Note == name).Id;
+        await RunAsync(server, "token", "revoke", id);
+    }
+
+    private async Task QueryAsync(GraftServer server, string token, FailureCode code)
+    {
+        await server.Node.Group().WaitAsync(cancellation: Token);
+        string[] login = ["-c", $"{server.Address}", "--token-file", _scratch.PathOf(token)];
+        await new TestTerminal().ExpectAsync((int)code, ["query", "SELECT * FROM t", .. login]);
+    }
+
+    private Task<TestTerminal> ExpectAsync(GraftServer server, FailureCode code, params string[] typed) =>
+        new TestTerminal().ExpectAsync((int)code, [.. typed, "-c", $"{server.Address}", "--secret-file", Secret]);
+
+    private async Task<string> RunAsync(GraftServer server, params string[] typed) =>
+        (await ExpectAsync(server, 0, typed)).Out;
+
+    private Task<GraftServer> StartAsync(string name, string? archive) =>
+        GraftServer.StartAsync(
+            new ServerOptions
+            {
+                DataDirectory = _scratch.PathOf(name),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                SecretFile = Secret,
+                Archive = archive,
+                WebhookHosts = { "127.0.0.1" },
+                DefaultTimeout = Testing.HangLimit.Duration,
+                ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+            },
+            Token
+        );
+}
