@@ -3,11 +3,20 @@ namespace Graft.Pages;
 /// <summary>The index entry of one page image in the journal.</summary>
 /// <param name="Generation">The base file that the page belongs to.</param>
 /// <param name="Page">The page number.</param>
+/// <param name="Patch">The offset of the <see cref="PagePatch"/> to apply to the image, or zero.</param>
 /// <param name="Version">The version that the image is, or will be, committed in.</param>
 /// <param name="Offset">The image's offset in its segment, or <see cref="PageEntry.Zeros"/>.</param>
 /// <param name="Hash">The page's hash.</param>
 /// <param name="Older">The link to the page's previous frame, or zero.</param>
-internal readonly record struct Frame(ulong Generation, uint Page, long Version, long Offset, ulong Hash, ulong Older)
+internal readonly record struct Frame(
+    ulong Generation,
+    uint Page,
+    int Patch,
+    long Version,
+    long Offset,
+    ulong Hash,
+    ulong Older
+)
 {
     /// <summary>The approximate size of a frame in memory.</summary>
     internal const int Bytes = 48;

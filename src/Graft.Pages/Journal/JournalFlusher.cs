@@ -15,6 +15,10 @@ internal sealed class JournalFlusher(
 {
     private readonly Lock _gate = new();
     private volatile Progress _durable = new(0, 0, 0, LogIndex.Zero);
+    private volatile bool _upgrades;
+
+    /// <summary>Whether the control file durably keeps out the releases that can't read patches.</summary>
+    internal bool AllowsPatches => control.Version > 1;
 
     /// <summary>The applied index of the last durable commit.</summary>
     internal LogIndex Applied => _durable.Applied;
@@ -28,6 +32,9 @@ internal sealed class JournalFlusher(
     /// <summary>The committed journal bytes that are not durable.</summary>
     internal long UnflushedBytes => Math.Max(0, writer.LastCommit.Position - _durable.Position);
 
+    /// <summary>Makes the next flush record the newest format version.</summary>
+    internal void RequestUpgrade() => _upgrades = true;
+
     /// <summary>Makes everything durable that was committed before the call.</summary>
     internal void Flush()
     {
@@ -36,7 +43,8 @@ internal sealed class JournalFlusher(
             health.ThrowIfUnusable();
             CommitPoint last = writer.LastCommit;
             Progress before = _durable;
-            if (before.Segment == last.Segment.Number && before.Position == last.Position)
+            bool upgrades = _upgrades && control.Version < ControlFile.FormatVersion;
+            if (before.Segment == last.Segment.Number && before.Position == last.Position && !upgrades)
             {
                 return;
             }
@@ -63,7 +71,14 @@ internal sealed class JournalFlusher(
                     directory.Flush();
                 }
 
-                control.Write(control.Extent with { LastSegment = last.Segment.Number, LastLength = last.Length });
+                control.Write(
+                    control.Extent with
+                    {
+                        LastSegment = last.Segment.Number,
+                        LastLength = last.Length,
+                    },
+                    upgrades
+                );
             });
             Array.ForEach(added, static generation => generation.IsUnflushed = false);
             _durable = new Progress(last.Segment.Number, last.Position, last.State.Version, last.State.Applied);

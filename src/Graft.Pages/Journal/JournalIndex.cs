@@ -22,9 +22,17 @@ internal sealed class JournalIndex : IDisposable
     internal static ulong AddFrame(Segment segment, Generation generation, in PageEntry entry, long body, long version)
     {
         long offset = entry.Offset == PageEntry.Zeros ? PageEntry.Zeros : body + entry.Offset;
+        int patch = 0;
+        if (entry.Anchor != 0)
+        {
+            (offset, patch) = (entry.Anchor, (int)offset);
+            segment.PatchedBytes += entry.PageSize;
+        }
+
         var frame = new Frame(
             generation.Number,
             entry.Page,
+            patch,
             version,
             offset,
             entry.Hash,
@@ -86,7 +94,7 @@ internal sealed class JournalIndex : IDisposable
             ref readonly Frame frame = ref segment.Frames[Frame.SlotOf(link)];
             if (frame.Version <= version)
             {
-                return new PageLocation(link, segment, frame.Offset, frame.Hash);
+                return new PageLocation(link, segment, frame.Offset, frame.Hash, frame.Patch);
             }
 
             link = frame.Older;

@@ -5,4 +5,5 @@ namespace Graft.Pages;
 /// <param name="Segment">The journal segment, or null for the base file.</param>
 /// <param name="Offset">The offset in that file, or <see cref="PageEntry.Zeros"/>.</param>
 /// <param name="Hash">The page's hash.</param>
-internal readonly record struct PageLocation(ulong Link, Segment? Segment, long Offset, ulong Hash);
+/// <param name="Patch">The offset of the <see cref="PagePatch"/> to apply to the image, or zero.</param>
+internal readonly record struct PageLocation(ulong Link, Segment? Segment, long Offset, ulong Hash, int Patch = 0);

@@ -32,8 +32,14 @@ internal sealed class Segment(uint number, IDiskFile file) : IDisposable
     /// <summary>The state after the last commit. Other threads may read this once a later segment exists.</summary>
     internal StoreState LastState { get; set; }
 
-    /// <summary>The bytes of disk and memory that folding the segment frees.</summary>
-    internal long Footprint => Length + ((long)Frames.Count * Frame.Bytes);
+    /// <summary>The full size of the pages that are stored as patches.</summary>
+    internal long PatchedBytes { get; set; }
+
+    /// <summary>
+    /// The bytes of disk and memory that folding the segment frees. A patch counts as a whole page, so that limits on
+    /// this figure also bound the number of records that recovery reads.
+    /// </summary>
+    internal long Footprint => Length + PatchedBytes + ((long)Frames.Count * Frame.Bytes);
 
     internal bool IsClosed => _isClosed;
 

@@ -8,6 +8,7 @@ internal sealed class SegmentReader(Segment segment)
     private readonly long _fileLength = segment.File.Length;
     private byte[] _record = new byte[4096];
     private byte[] _body = [];
+    private byte[]? _page;
     private RecordHeader _header = new(segment.Number, default, 0, 0);
 
     /// <summary>The offset of the current record.</summary>
@@ -92,16 +93,26 @@ internal sealed class SegmentReader(Segment segment)
         return true;
     }
 
+    private bool IsIntact(in PageEntry entry, ReadOnlySpan<byte> stored)
+    {
+        if (entry.Anchor == 0)
+        {
+            return PageHash.Of(entry.Page, stored[..entry.PageSize]) == entry.Hash;
+        }
+
+        Span<byte> page = (_page ??= new byte[PageArguments.PageSizeMax]).AsSpan(0, entry.PageSize);
+        return segment.File.TryReadFully(page, entry.Anchor)
+            && PagePatch.TryApply(stored, page)
+            && PageHash.Of(entry.Page, page) == entry.Hash;
+    }
+
     private bool AreImagesIntact(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(Fields);
         for (int count = fields.Int32(); count > 0 && !Planted.TornPagesAccepted; count--)
         {
             var entry = PageEntry.Read(ref fields);
-            if (
-                entry.Offset != PageEntry.Zeros
-                && PageHash.Of(entry.Page, body.Slice(entry.Offset, entry.PageSize)) != entry.Hash
-            )
+            if (entry.Offset != PageEntry.Zeros && !IsIntact(entry, body[entry.Offset..]))
             {
                 return false;
             }

@@ -197,7 +197,7 @@ internal sealed class Folder(StoreParts parts)
             (uint page, ulong link) = frames[i];
             Segment segment = segments[(int)(Frame.SegmentOf(link) - segments[0].Number)];
             ref readonly Frame frame = ref segment.Frames[Frame.SlotOf(link)];
-            var location = new PageLocation(link, segment, frame.Offset, frame.Hash);
+            var location = new PageLocation(link, segment, frame.Offset, frame.Hash, frame.Patch);
             if (!PageReader.TryReadAt(generation, page, location, run.AsSpan(runBytes, generation.PageSize)))
             {
                 throw parts.Reader.Damaged(generation, page, segment);

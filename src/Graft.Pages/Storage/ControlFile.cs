@@ -11,7 +11,8 @@ namespace Graft.Pages;
 /// </remarks>
 internal sealed class ControlFile : IDisposable
 {
-    internal const int FormatVersion = 1;
+    /// <summary>The newest format. Version 2 adds <see cref="PagePatch"/>.</summary>
+    internal const int FormatVersion = 2;
 
     private const int CopyBytes = 512;
     private const int CopyDistance = 4096;
@@ -20,10 +21,14 @@ internal sealed class ControlFile : IDisposable
     private readonly IDiskFile _file;
     private ulong _sequence;
     private int _newestCopy;
+    private volatile int _version = 1;
 
     private ControlFile(IDiskFile file) => _file = file;
 
     internal JournalExtent Extent { get; private set; }
+
+    /// <summary>The store's format version. Thread-safe.</summary>
+    internal int Version => _version;
 
     private static ReadOnlySpan<byte> Magic => "GRAFTPGS"u8;
 
@@ -60,11 +65,11 @@ internal sealed class ControlFile : IDisposable
 
             var reader = new FieldReader(bytes[Magic.Length..]);
             int version = reader.Int32();
-            if (version != FormatVersion)
+            if (version is < 1 or > FormatVersion)
             {
                 throw new PageStoreException(
-                    $"The page store has format version {version}, but this release of Graft reads only version "
-                        + $"{FormatVersion}. Run the release that wrote the data directory, or a newer one.",
+                    $"The page store has format version {version}, but this release of Graft reads only versions "
+                        + $"1 to {FormatVersion}. Run the release that wrote the data directory, or a newer one.",
                     isStateLost: false
                 );
             }
@@ -72,7 +77,7 @@ internal sealed class ControlFile : IDisposable
             ulong sequence = reader.UInt64();
             if (sequence > _sequence)
             {
-                (_sequence, _newestCopy) = (sequence, copy);
+                (_sequence, _newestCopy, _version) = (sequence, copy, version);
                 Extent = new JournalExtent(reader.UInt32(), reader.UInt32(), reader.Int64());
             }
         }
@@ -80,13 +85,14 @@ internal sealed class ControlFile : IDisposable
         return _sequence > 0;
     }
 
-    /// <summary>Durably replaces <see cref="Extent"/>.</summary>
-    internal void Write(JournalExtent extent)
+    /// <summary>Durably replaces <see cref="Extent"/>, and optionally raises <see cref="Version"/>.</summary>
+    internal void Write(JournalExtent extent, bool upgrades = false)
     {
+        int version = upgrades ? FormatVersion : _version;
         Span<byte> bytes = stackalloc byte[CopyBytes];
         bytes.Clear();
         Magic.CopyTo(bytes);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[8..], FormatVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[8..], version);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[12..], ++_sequence);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[20..], extent.FirstSegment);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[24..], extent.LastSegment);
@@ -103,7 +109,7 @@ internal sealed class ControlFile : IDisposable
             _newestCopy = copy;
         }
 
-        Extent = extent;
+        (Extent, _version) = (extent, version);
     }
 
     private bool TryReadCopy(int copy, Span<byte> bytes)

@@ -273,6 +273,11 @@ internal sealed class PageStore : IDisposable
         }
     }
 
+    /// <summary>
+    /// Switches to the newest format at the next flush, after which release 0.3.0 can't open the store. Thread-safe.
+    /// </summary>
+    internal void UpgradeFormat() => _parts.Flusher.RequestUpgrade();
+
     /// <summary>Discards the open transaction's changes.</summary>
     internal void Rollback() => Run(_writer.RollBack);
 

@@ -92,7 +92,9 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
             return true;
         }
 
-        return (location.Segment?.File ?? generation.Pages).TryReadFully(destination, location.Offset)
+        IDiskFile file = location.Segment?.File ?? generation.Pages;
+        return file.TryReadFully(destination, location.Offset)
+            && (location.Patch == 0 || PagePatch.TryApply(file, location.Patch, destination))
             && PageHash.Of(page, destination) == location.Hash;
     }
 
@@ -125,7 +127,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
         catch (ObjectDisposedException) when (location.Segment is { IsClosed: true } && health.IsUsable)
         {
             // The segment was folded after the lookup, so the same contents are now in the base file.
-            PageLocation folded = location with { Segment = null, Offset = generation.OffsetOf(page) };
+            PageLocation folded = new(location.Link, null, generation.OffsetOf(page), location.Hash);
             ReadFromDisk(version, generation, page, folded, destination);
         }
         catch (ObjectDisposedException) when (version is { IsClosed: true })

@@ -7,6 +7,7 @@ namespace Graft.Pages;
 internal sealed class StoreWriter
 {
     private readonly StoreParts _parts;
+    private readonly RecordPages _pages;
     private readonly SortedList<int, WritableFile> _files = [];
 
     // The generations that this transaction has added to the store, and those that it has taken out of use.
@@ -20,6 +21,7 @@ internal sealed class StoreWriter
     {
         (_parts, Rows, _committedGenerations) = (parts, rows, generations);
         _committed = parts.Journal.LastCommit.State;
+        _pages = new RecordPages(parts.Index, parts.Journal);
         Dirty = new DirtyPages(parts.Options.DirtyBytesMax);
         ResetFiles();
     }
@@ -117,8 +119,11 @@ internal sealed class StoreWriter
         BeginRecord(RecordKind.Commit);
         state.Write(Journal.Record);
         RowTable.WriteChanges(Journal.Record, rows, replacesRows);
+
+        // A patch counts as a whole page, because the limit on retained bytes also bounds the frames in memory.
+        long savedBytes = Dirty.Images.Length - _pages.Body.Length;
         AppendRecord(fillsCache: true);
-        long retainedBytes = Journal.SpilledBytes;
+        long retainedBytes = Journal.SpilledBytes + savedBytes;
         Journal.MarkCommitted(state);
         Rows.Apply(rows, replacesRows);
 
@@ -176,20 +181,15 @@ internal sealed class StoreWriter
         }
     }
 
-    private static PageEntry EntryOf(in DirtyPage page) =>
-        new(page.File!.Generation.Number, page.Page, page.Offset, page.File.PageSize, page.Hash!.Value);
-
+    // Only a commit has patches, because the pages of a large transaction rarely have small changes.
     private void BeginRecord(RecordKind kind)
     {
-        Dirty.HashChanged();
+        _pages.Build(Dirty, allowsPatches: kind == RecordKind.Commit && _parts.Flusher.AllowsPatches);
         Journal.Record.Begin(kind);
         Journal.Record.Int32(Dirty.Count);
-        foreach (ref DirtyPage page in Dirty.All)
+        foreach ((_, PageEntry entry) in _pages.Entries)
         {
-            if (page.File is not null)
-            {
-                EntryOf(page).Write(Journal.Record);
-            }
+            entry.Write(Journal.Record);
         }
     }
 
@@ -197,16 +197,15 @@ internal sealed class StoreWriter
     // amount that was spilled.
     private void AppendRecord(bool fillsCache)
     {
-        long body = Journal.Append(Dirty.Images);
-        foreach (ref DirtyPage page in Dirty.All)
+        long body = Journal.Append(_pages.Body);
+        foreach ((int position, PageEntry entry) in _pages.Entries)
         {
-            if (page.File?.Generation is { } generation)
+            ref DirtyPage page = ref Dirty.All[position];
+            Generation generation = page.File!.Generation;
+            ulong link = JournalIndex.AddFrame(Journal.Active, generation, entry, body, NextVersion);
+            if (fillsCache && page.Offset != PageEntry.Zeros)
             {
-                ulong link = JournalIndex.AddFrame(Journal.Active, generation, EntryOf(page), body, NextVersion);
-                if (fillsCache && page.Offset != PageEntry.Zeros)
-                {
-                    _parts.Cache.Add(generation, page.Page, link, Dirty.Read(page));
-                }
+                _parts.Cache.Add(generation, page.Page, link, Dirty.Read(page));
             }
         }
 

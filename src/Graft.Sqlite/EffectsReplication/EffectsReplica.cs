@@ -361,6 +361,12 @@ internal sealed class EffectsReplica : IReplica
         config.Current = engine;
         _services.Changes.Maintenance.SetOn(Settings?.Changes is not null);
         _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
+
+        // Until the cluster has agreed on rule set 5, this node may be rolled back to release 0.3.0.
+        if (config.InForce is not null && _canExecute && engine.Rules.Number >= SqlRules.Fifth.Number)
+        {
+            _store.UpgradeFormat();
+        }
     }
 
     private ReaderPin PinForCheck() =>

@@ -320,7 +320,7 @@ public sealed class PageStoreTests
     {
         OpenWithPages(1).Dispose();
         byte[] copy = _disk.ReadVisible("pages/control")[..512];
-        copy[8] = 2;
+        copy[8] = 3;
         BinaryPrimitives.WriteUInt64LittleEndian(copy.AsSpan(504), XxHash3.HashToUInt64(copy.AsSpan(0, 504)));
         using (IDiskFile control = _disk.Open("pages/control", DiskAccess.ReadWrite))
         {
@@ -331,7 +331,7 @@ public sealed class PageStoreTests
 
         PageStoreException refusal = Assert.Throws<PageStoreException>(() => PageStore.Open(_disk, "pages", Small));
 
-        Assert.Contains("format version 2", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("format version 3", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(files, _disk.VisibleFiles);
     }
 

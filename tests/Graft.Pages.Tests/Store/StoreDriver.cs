@@ -57,6 +57,11 @@ internal sealed class StoreDriver(SimulatedDisk disk, PageStoreOptions options, 
         _pins.Clear();
         _staged = null;
         _store = PageStore.Open(disk, Directory, options);
+        if (seed % 4 != 2)
+        {
+            Store.UpgradeFormat();
+        }
+
         using PagePin pin = Store.Pin(PinKind.Protected);
         int version = (int)pin.Version.Number;
         if (Store.DiscardReason is { } reason)
@@ -190,7 +195,10 @@ internal sealed class StoreDriver(SimulatedDisk disk, PageStoreOptions options, 
             }
             else
             {
+                // Most of these changes are small enough for a patch.
                 int kept = _random.Next(1, model.PageSize - 1);
+                int end = kept % 4 == 0 ? model.PageSize : Math.Min(model.PageSize, kept + 20);
+                model.Pages[index].AsSpan(end).CopyTo(page.AsSpan(end));
                 model.Pages[index].AsSpan(0, kept).CopyTo(page);
                 page.AsSpan(kept).CopyTo(file.Modify((uint)index + 1)[kept..]);
             }
