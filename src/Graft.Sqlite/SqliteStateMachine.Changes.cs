@@ -15,12 +15,13 @@ public sealed partial class SqliteStateMachine
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 
     /// <summary>
-    /// Lets this state machine send the commands that delete expired row changes on an idle database.
+    /// Lets this state machine send the commands that delete expired row changes and abandoned uploads.
     /// </summary>
     /// <returns>This state machine.</returns>
     internal SqliteStateMachine MaintainChangesIn(GraftGroup group)
     {
         _services.Changes.Maintenance.Attach(() => MaintainChangesAsync(group));
+        _services.AbandonedUploads.Attach(group, () => _services.Space is { IsUnderPressure: true });
         return this;
     }
 

@@ -38,6 +38,13 @@ internal static class CommandParts
         return writer.Written.ToArray();
     }
 
+    /// <summary>Encodes an empty first part, which discards its command. Earlier releases reject such a part.</summary>
+    internal static byte[] EncodeDiscard(LogIndex beginIndex) => EncodePart(beginIndex, 0, []);
+
+    /// <summary>Returns whether the body of a part is that of <see cref="EncodeDiscard"/>.</summary>
+    /// <exception cref="SqlFormatException">The data is malformed.</exception>
+    internal static bool IsDiscard(ReadOnlyMemory<byte> body) => ReadPart(body) is (_, 0, { IsEmpty: true });
+
     internal static byte[] EncodeEnd(LogIndex beginIndex) =>
         Encode(SqlCommandKind.PartsEnd, writer => writer.WriteNumber((long)beginIndex.Value));
 

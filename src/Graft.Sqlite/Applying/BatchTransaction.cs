@@ -273,6 +273,11 @@ internal sealed partial class BatchTransaction(
                 Open();
                 error = _parts.Begin(size, user, at);
                 break;
+            case SqlCommandKind.Part when ReplicatesEffects && user is null && CommandParts.IsDiscard(body):
+                Open();
+                _parts.Discard(CommandParts.ReadPart(body).Place);
+                loads.ClearIfExpired(at);
+                return _executor.DoneResult();
             case SqlCommandKind.Part:
                 (long beginIndex, int number, ReadOnlyMemory<byte> bytes) = CommandParts.ReadPart(body);
                 Open();

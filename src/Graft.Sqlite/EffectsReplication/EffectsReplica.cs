@@ -131,6 +131,10 @@ internal sealed class EffectsReplica : IReplica
         _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
         _services.Transactions.RecordClock();
         effects.ReportChanges(_stageChange);
+        if (SqlCommandCodec.PeekOwnKind(applied.Command) is SqlCommandKind.PartsBegin or SqlCommandKind.LoadBegin)
+        {
+            _services.AbandonedUploads.Wake();
+        }
 
         // Creating a temporary object counts as a schema change, but effects without pages have no traits.
         if (effects.Change == PageChange.None || effects.Traits.HasFlag(EffectsTraits.ChangesSchema))

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
@@ -16,6 +17,25 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
     private const long PartsPerCommand = 1 << 16;
     private const string PartsOfCommand = "FROM _graft_load WHERE offset BETWEEN ?1 AND ?2";
 
+    /// <summary>Returns whether a database has incomplete commands.</summary>
+    internal static bool HasAny(SqliteConnection connection) =>
+        connection.Scalar($"SELECT 1 FROM _graft_setting WHERE name GLOB '{SettingPrefix}*'") is not null;
+
+    /// <summary>Lists a database's incomplete commands, each with the number of parts that have arrived.</summary>
+    internal static List<(LogIndex Begin, long Parts)> List(SqliteConnection connection)
+    {
+        List<(LogIndex, long)> commands = [];
+        using SqliteStatement count = connection.Prepare($"SELECT count(*) {PartsOfCommand}");
+        foreach (long logIndex in ReadIndexes(connection))
+        {
+            BindOffsetRange(count, logIndex);
+            commands.Add((new LogIndex((ulong)logIndex), count.StepOrThrow() ? count.Integer(0) : 0));
+            count.Reset();
+        }
+
+        return commands;
+    }
+
     /// <summary>Registers a command that will arrive in parts.</summary>
     /// <returns>The reason for rejecting the command; null if it is accepted.</returns>
     internal string? Begin(int size, string? user, in AppliedAt at)
@@ -26,14 +46,8 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         }
 
         (long total, long own) = (size, size);
-        foreach (
-            string setting in TableShape.Column(
-                session.Connection,
-                $"SELECT name FROM _graft_setting WHERE name LIKE '{SettingPrefix}%' ORDER BY name"
-            )
-        )
+        foreach (long logIndex in ReadIndexes(session.Connection))
         {
-            long logIndex = long.Parse(setting.AsSpan(SettingPrefix.Length), CultureInfo.InvariantCulture);
             (long announced, long expiry, string other) = Read(logIndex)!.Value;
             long now = at.Time.ToUnixTimeSeconds();
 
@@ -121,6 +135,15 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         return null;
     }
 
+    /// <summary>Deletes a command's parts, if there are any.</summary>
+    internal void Discard(long logIndex)
+    {
+        if (Read(logIndex) is not null)
+        {
+            Forget(logIndex);
+        }
+    }
+
     internal void Forget(long logIndex)
     {
         session.Connection.Execute(
@@ -132,6 +155,11 @@ internal sealed class ChunkedCommandAssembler(WriterSession session)
         );
         session.DeleteSetting(NameOf(logIndex));
     }
+
+    private static IEnumerable<long> ReadIndexes(SqliteConnection connection) =>
+        TableShape
+            .Column(connection, $"SELECT name FROM _graft_setting WHERE name LIKE '{SettingPrefix}%' ORDER BY name")
+            .Select(static name => long.Parse(name.AsSpan(SettingPrefix.Length), CultureInfo.InvariantCulture));
 
     private static void BindOffsetRange(SqliteStatement parts, long logIndex)
     {

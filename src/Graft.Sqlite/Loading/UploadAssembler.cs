@@ -193,6 +193,20 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         return reason;
     }
 
+    /// <summary>Returns when a database's upload expires, in Unix seconds; null if there is no upload.</summary>
+    internal static long? ReadExpiry(SqliteConnection connection) =>
+        connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{ExpirySetting}'") is { } expiry
+            ? long.Parse(expiry, CultureInfo.InvariantCulture)
+            : null;
+
+    internal void ClearIfExpired(in AppliedAt at)
+    {
+        if (ReadExpiry(session.Connection) < at.Time.ToUnixTimeSeconds())
+        {
+            Clear();
+        }
+    }
+
     /// <summary>Discards the upload.</summary>
     internal void Clear()
     {

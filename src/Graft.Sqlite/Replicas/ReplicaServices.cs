@@ -56,6 +56,7 @@ internal sealed class ReplicaServices
             LockLimit = () => ClusterSettings?[ClusterSetting.WriteLock] ?? TimeSpan.Zero,
         };
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
+        AbandonedUploads = new AbandonedUploads(Queries, Time);
     }
 
     internal static InvalidOperationException NotOpen => new("The database isn't open.");
@@ -90,6 +91,8 @@ internal sealed class ReplicaServices
     internal TransactionManager Transactions { get; }
 
     internal ChangeService Changes { get; }
+
+    internal AbandonedUploads AbandonedUploads { get; }
 
     /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
     internal Action<string>? Alarm { get; set; }

@@ -13,7 +13,7 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
 
     internal ChangeNotifier Notifier { get; } = new();
 
-    internal ChangeMaintenance Maintenance { get; } = new(time);
+    internal PeriodicWork Maintenance { get; } = new(time, TimeSpan.Zero, TimeSpan.FromSeconds(1));
 
     internal RowCopies Copies { get; } = new(time, newId);
 

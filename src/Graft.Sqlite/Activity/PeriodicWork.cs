@@ -1,13 +1,11 @@
 namespace Graft.Sqlite;
 
-/// <summary>
-/// Runs background work about once a second while row changes are on, one round at a time. Thread-safe.
-/// </summary>
+/// <summary>Runs background work while it is switched on, one round at a time. Thread-safe.</summary>
 /// <param name="time">The clock.</param>
-internal sealed class ChangeMaintenance(TimeProvider time) : IDisposable
+/// <param name="delay">The time until the first round.</param>
+/// <param name="interval">The time between rounds.</param>
+internal sealed class PeriodicWork(TimeProvider time, TimeSpan delay, TimeSpan interval) : IDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
-
     private readonly Lock _gate = new();
     private Func<Task>? _work;
     private ITimer? _timer;
@@ -25,7 +23,7 @@ internal sealed class ChangeMaintenance(TimeProvider time) : IDisposable
         }
     }
 
-    /// <summary>Follows the setting.</summary>
+    /// <summary>Starts or stops the rounds.</summary>
     internal void SetOn(bool isOn)
     {
         lock (_gate)
@@ -48,7 +46,7 @@ internal sealed class ChangeMaintenance(TimeProvider time) : IDisposable
     {
         if (_isOn && !_isDisposed && _work is not null)
         {
-            _timer ??= time.CreateTimer(state => _ = RunAsync(), state: null, TimeSpan.Zero, Interval);
+            _timer ??= time.CreateTimer(state => _ = RunAsync(), state: null, delay, interval);
         }
         else
         {
