@@ -197,6 +197,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
 
     /// <summary>Charges for a call.</summary>
     /// <returns>False if the budget is exceeded and the statement must stop.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal bool TryPay(long steps)
     {
         Paid += steps;

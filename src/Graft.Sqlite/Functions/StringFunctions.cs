@@ -23,8 +23,14 @@ internal sealed unsafe class StringFunctions(SqliteLibrary library)
     // SQLite allocates 12 bytes for each character to trim, and applies the value length limit to that allocation.
     private const int TrimmedCharactersMax = ValueBytesMin / 16;
 
+    private const int VectorizedBytesMin = 32;
     private const int Integer = 1;
     private const int Text = 3;
+
+    // Once a value has been read as UTF-8, sqlite3_value_bytes converts nothing, and so can't call the managed
+    // allocator (https://sqlite.org/c3ref/column_blob.html).
+    private readonly delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, int> _lengthOfText =
+        (delegate* unmanaged[Cdecl, SuppressGCTransition]<nint, int>)library.ValueBytes;
 
     private readonly byte[] _result = new byte[TextBytesMax];
     private int _length;
@@ -87,7 +93,7 @@ internal sealed unsafe class StringFunctions(SqliteLibrary library)
     // The first byte starts a character even in malformed text.
     private static int Find(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern)
     {
-        int offset = text.IndexOf(pattern);
+        int offset = text.Length < VectorizedBytesMin ? ScanFor(text, pattern) : text.IndexOf(pattern);
         int position = offset + 1;
         for (int i = 1; i < offset; i++)
         {
@@ -95,6 +101,20 @@ internal sealed unsafe class StringFunctions(SqliteLibrary library)
         }
 
         return position;
+    }
+
+    private static int ScanFor(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern)
+    {
+        byte first = pattern[0];
+        for (int i = 0; i < text.Length; i++)
+        {
+            if (text[i] == first && text[i..].StartsWith(pattern))
+            {
+                return i;
+            }
+        }
+
+        return -1;
     }
 
     private bool TryReplace(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> replacement)
@@ -179,10 +199,9 @@ internal sealed unsafe class StringFunctions(SqliteLibrary library)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryRead(nint value, out ReadOnlySpan<byte> text)
     {
-        int length = library.ValueType(value) == Text ? library.ValueBytes(value) : int.MaxValue;
-        byte* start = length <= TextBytesMax ? library.ValueText(value) : null;
-        text = start == null ? default : new ReadOnlySpan<byte>(start, length);
-        return start != null;
+        byte* start = library.ValueType(value) == Text ? library.ValueText(value) : null;
+        text = start == null ? default : new ReadOnlySpan<byte>(start, _lengthOfText(value));
+        return start != null && text.Length <= TextBytesMax;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
