@@ -65,6 +65,23 @@ public sealed class RecoveryPlanTests
             Assert.Null(world.Nodes["a"].Group(Other).Leader);
         });
 
+    [Fact]
+    public void The_plan_counts_the_snapshots_and_logs_of_all_groups_against_the_free_space() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            await world.Nodes["a"].Group(Shared).WriteAsync(new byte[50_000], cancellation: Token);
+            await world.Nodes["a"].Group(Other).WriteAsync(new byte[50_000], cancellation: Token);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await world.Nodes["a"].Group(Shared).TakeSnapshotAsync();
+
+            RecoveryPlan plan = await StopAndPlanAsync(world);
+
+            Assert.Empty(plan.Warnings);
+            Assert.Equal(2, plan.Space.Count(static each => each.NeededBytes is > 100_000 and < 200_000));
+            Assert.NotNull((plan.Space[0] with { FreeBytes = 90_000 }).Warning);
+        });
+
     private static async Task StartAsync(MemoryCluster world, Func<string, bool>? hostsOther = null)
     {
         world.Others = (name, id) => id == Other && hostsOther?.Invoke(name) == false ? null : new TestMachine();

@@ -299,6 +299,7 @@ internal static class ForceRemove
             );
         }
 
+        lines.AddRange(recovery.Warnings.Select(static warning => $"warning: {warning}"));
         return string.Concat(lines.Concat(DescribeLostGroups(recovery)).Select(static line => $"  {line}\n"));
     }
 
@@ -321,6 +322,9 @@ internal static class ForceRemove
             json.WriteNumber("lastIndex", each.State.Last.Index.Value);
             json.WriteNumber("lastTerm", each.State.Last.Term.Value);
             json.WriteNumber("knownCommitted", each.State.Commit.Value);
+            RecoverySpace space = recovery.Space.FirstOrDefault(row => row.Node == each.State.Node);
+            json.WriteNumber("neededBytes", space.NeededBytes);
+            json.WriteBoolean("lacksSpace", space.Warning is not null);
             json.WriteEndObject();
         }
 

@@ -227,7 +227,8 @@ public static class ClusterRecovery
                 group.Id == GroupRegistry.First && !own.IsWitness
                     ? StoredGroups.Read(log, snapshots, own.Restore.State)
                     : null;
-            copies.Add(new RecoveryPlan.Copy(position, own.State, own.IsWitness, registry));
+            long bytes = RecoverySpace.EstimateStateBytes(group, own.Restore.State.Snapshot);
+            copies.Add(new RecoveryPlan.Copy(position, own.State, own.IsWitness, registry, bytes));
         }
 
         log.Close();

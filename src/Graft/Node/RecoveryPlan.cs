@@ -54,6 +54,15 @@ public sealed class RecoveryPlan
                 .Select(static member => member.Id)
                 .Except(copies.Select(static copy => copy.State.Node)),
         ];
+        Space =
+        [
+            .. from each in Groups
+            from copy in each.Followers.Prepend(each.Source)
+            where !copy.IsWitness
+            group each.Source.StateBytes by (copy.Disk, copy.State.Node) into sizes
+            let capacity = (disks[sizes.Key.Disk] as FileDisk)?.Measure() ?? DiskCapacity.Unknown
+            select new RecoverySpace(sizes.Key.Node, sizes.Sum(), capacity.FreeBytes),
+        ];
     }
 
     /// <summary>Gets the copy that each group is recovered from, beginning with the default group's.</summary>
@@ -73,6 +82,11 @@ public sealed class RecoveryPlan
 
     /// <summary>Gets whether a recoverable group lacks a quorum, or an earlier recovery was interrupted.</summary>
     public bool IsNeeded => !Groups.All(static group => group.HasQuorum);
+
+    /// <summary>Gets a message for each survivor that may lack the disk space for a snapshot of every group.</summary>
+    public ImmutableArray<string> Warnings => [.. Space.Select(static each => each.Warning).OfType<string>()];
+
+    internal ImmutableArray<RecoverySpace> Space { get; }
 
     /// <summary>The groups to recover, beginning with the default group.</summary>
     internal ImmutableArray<Group> Groups { get; }
@@ -192,7 +206,8 @@ public sealed class RecoveryPlan
     /// <param name="State">The state of the copy.</param>
     /// <param name="IsWitness">Whether the log has no payloads.</param>
     /// <param name="Registry">For a full copy of the default group, the groups that it lists.</param>
-    internal sealed record Copy(int Disk, SurvivorState State, bool IsWitness, GroupRegistry? Registry)
+    /// <param name="StateBytes">The estimated size of a new snapshot.</param>
+    internal sealed record Copy(int Disk, SurvivorState State, bool IsWitness, GroupRegistry? Registry, long StateBytes)
     {
         internal bool HasData => !IsWitness && !State.Membership.Members.IsEmpty;
     }
