@@ -27,6 +27,7 @@ public sealed class LeadershipTokenTests
             }
 
             Assert.NotSame(old, Assert.Single(cluster.Nodes, HasToken));
+            Assert.False(old.Actor.IsLeader);
         });
 
     [Fact]
@@ -41,7 +42,7 @@ public sealed class LeadershipTokenTests
             await target.Actor.LeadAsync(CancellationToken.None);
 
             Assert.True(token.IsCancellationRequested);
-            Assert.False(HasToken(old));
+            Assert.Equal((false, false, true), (HasToken(old), old.Actor.IsLeader, old.Actor.IsElected));
         });
 
     [Fact]

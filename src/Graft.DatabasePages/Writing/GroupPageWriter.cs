@@ -10,7 +10,7 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
 
     public int CommandBytesMax => group.CommandBytesMax;
 
-    public bool IsLeader => group.IsLeader;
+    public bool IsLeader => group.IsElected;
 
     public ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         group.WriteAsLeaderAsync(command, CommitTimeout, cancellation);

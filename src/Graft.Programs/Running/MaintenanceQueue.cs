@@ -117,7 +117,7 @@ internal sealed class MaintenanceQueue(GraftNode node, ProgramMachines machines,
             try
             {
                 await RefuseIfBusyElsewhereAsync(cancellation);
-                if (!node.Group().IsLeader && !request.Started.Task.IsCompleted)
+                if (!node.Group().IsElected && !request.Started.Task.IsCompleted)
                 {
                     await node.Group().TransferLeadershipAsync(node.Id, cancellation: cancellation);
                 }

@@ -54,7 +54,7 @@ internal sealed class ProgramHost(
         {
             while (!stop.IsCancellationRequested && await TryLeadAsync(stop))
             {
-                health.SetLeader(pages.IsLeader);
+                health.SetLeader(pages.IsElected);
             }
         }
         finally
@@ -235,7 +235,7 @@ internal sealed class ProgramHost(
             Log.Warns(logger, $"The leadership transfer failed. {refusal.Message}");
         }
 
-        if (isFailover && pages.IsLeader)
+        if (isFailover && pages.IsElected)
         {
             await _main.TransferLeadershipAsync(node.Id, cancellation: cancellation);
         }

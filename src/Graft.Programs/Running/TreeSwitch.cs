@@ -99,7 +99,7 @@ internal sealed class TreeSwitch(GraftNode node, GraftGroup pages, PageStateMach
         {
             try
             {
-                _obstacle = pages.IsLeader ? _obstacle : null;
+                _obstacle = pages.IsElected ? _obstacle : null;
                 using var leading = CancellationTokenSource.CreateLinkedTokenSource(await pages.LeadAsync(stop), stop);
                 await TrySwitchAsync(leading.Token);
             }

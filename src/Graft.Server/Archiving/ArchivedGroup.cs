@@ -20,7 +20,7 @@ internal sealed class ArchivedGroup(
 
     public Epoch Epoch => group.Members.Epoch;
 
-    public bool IsLeader => group.IsLeader;
+    public bool IsLeader => group.IsElected;
 
     public string? Damage => check?.Damage ?? findDamage();
 

@@ -226,7 +226,7 @@ public sealed partial class NodeWorld
         {
             await DelayAsync(random.Next(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(6)));
             if (
-                _nodes.Find(node => node.Process != last && node.Running is { } running && running.Group().IsLeader) is
+                _nodes.Find(node => node.Process != last && node.Running is { } running && running.Group().IsElected) is
                 { Node: { } leader, Process: { } process }
             )
             {

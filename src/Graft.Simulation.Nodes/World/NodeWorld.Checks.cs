@@ -16,8 +16,8 @@ public sealed partial class NodeWorld
     {
         GraftNode?[] running = [.. Members.Select(static node => node.Running)];
         return Array.TrueForAll(running, static node => node is not null)
-            && running.Count(static node => node!.Group().IsLeader) == 1
-            && Array.Find(running, static node => node!.Group().IsLeader) is { } leader
+            && running.Count(static node => node!.Group().IsElected) == 1
+            && Array.Find(running, static node => node!.Group().IsElected) is { } leader
             && Array.TrueForAll(running, node => node!.Group().Leader == leader.Id);
     }
 
@@ -26,7 +26,7 @@ public sealed partial class NodeWorld
 
     private SimulatedNode? Leading => _nodes.Find(Leads);
 
-    private static bool Leads(SimulatedNode node) => node.Running is { } running && running.Group().IsLeader;
+    private static bool Leads(SimulatedNode node) => node.Running is { } running && running.Group().IsElected;
 
     /// <summary>Whether any of the nodes that the clients were configured with remains.</summary>
     private bool IsAnySeedLeft => Members.Any(node => _callers.Seeds.Contains(node.Address));
@@ -259,7 +259,7 @@ public sealed partial class NodeWorld
         node.Running is { } running
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"{node.Name} {(running.Group().IsLeader ? "is leader" : $"follows {running.Group().Leader}")}, "
+                $"{node.Name} {(running.Group().IsElected ? "is leader" : $"follows {running.Group().Leader}")}, "
                     + $"applied {running.Group().Applied}, {node.Machine?.Length} commands, members "
                     + $"{running.Group().Members}"
             )

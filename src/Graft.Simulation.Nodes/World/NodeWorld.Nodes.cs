@@ -29,7 +29,7 @@ public sealed partial class NodeWorld
 
     private async Task WriteAtLeaderAsync(ReadOnlyMemory<byte> command)
     {
-        SimulatedNode leader = _nodes.Find(static node => node.Running!.Group().IsLeader)!;
+        SimulatedNode leader = _nodes.Find(static node => node.Running!.Group().IsElected)!;
         var timeout = TimeSpan.FromSeconds(10);
         long before = _history.Acknowledged;
         leader.Process!.Start(() =>

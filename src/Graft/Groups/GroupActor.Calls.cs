@@ -57,7 +57,10 @@ internal sealed partial class GroupActor
     internal int ReadsWaiting => _reads.Waiting;
 
     /// <inheritdoc cref="GraftGroup.IsLeader"/>
-    internal bool IsLeader => View.Role == Role.Leader && !_leadership.AwaitsFirstToken;
+    internal bool IsLeader => View.Role == Role.Leader && _leadership.HasToken;
+
+    /// <inheritdoc cref="GraftGroup.IsElected"/>
+    internal bool IsElected => View.Role == Role.Leader && !_leadership.AwaitsFirstToken;
 
     /// <inheritdoc cref="Leadership.LeadingToken"/>
     internal CancellationToken LeadershipToken => _leadership.LeadingToken;

@@ -46,6 +46,9 @@ internal sealed class Leadership(
     /// </summary>
     internal CancellationToken LeadingToken => Volatile.Read(ref _leading)?.Token ?? Cancelled;
 
+    /// <summary>Whether <see cref="LeadingToken"/> is live. Thread-safe.</summary>
+    internal bool HasToken => Volatile.Read(ref _leading) is { IsCanceled: false };
+
     /// <summary>
     /// Links a leadership token with another token. The result is canceled in time even if a callback of the
     /// leadership token blocks. Call at most a few times for each leadership token, which retains the result.

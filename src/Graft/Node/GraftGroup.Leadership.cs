@@ -19,6 +19,11 @@ public sealed partial class GraftGroup
     public CancellationToken Leadership => _actor.LeadershipToken;
 
     /// <summary>
+    /// Like <see cref="IsLeader"/>, but stays true until the node steps down, although another node may lead by then.
+    /// </summary>
+    internal bool IsElected => _actor.IsElected;
+
+    /// <summary>
     /// Returns the timings needed to maintain a custom leadership lease: how long this node has not heard from another
     /// leader, and how long a voter refuses to elect another node after hearing from a leader (the shortest such time
     /// of any node).

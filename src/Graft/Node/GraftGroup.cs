@@ -44,14 +44,14 @@ public sealed partial class GraftGroup
     public NodeId? Leader => _actor.View.Leader;
 
     /// <summary>
-    /// Gets whether this node considers itself the leader. The value may be out of date, so use
-    /// <see cref="Leadership"/> to guard work that only the leader may do.
+    /// Gets whether this node is the leader and has a live <see cref="Leadership"/> token. The value can change at any
+    /// time, so use the token to guard work that only the leader may do.
     /// </summary>
     /// <remarks>After an election, the value becomes true once a quorum has responded to the new leader.</remarks>
     public bool IsLeader => _actor.IsLeader;
 
     /// <summary>
-    /// Like <see cref="IsLeader"/>, but already true before a quorum has responded to the new leader.
+    /// Like <see cref="IsElected"/>, but already true before a quorum has responded to the new leader.
     /// </summary>
     internal bool HasLeaderRole => _actor.View.Role == Role.Leader;
 

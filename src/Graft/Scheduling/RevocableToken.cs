@@ -18,6 +18,9 @@ internal sealed class RevocableToken
     private volatile bool _isObserved;
     private bool _isRevoked;
 
+    /// <summary>Reads the token's state without handing out the token, which makes revocation need a thread.</summary>
+    internal bool IsCanceled => _source.IsCancellationRequested;
+
     internal CancellationToken Token
     {
         get

@@ -86,7 +86,7 @@ internal sealed class LeaseWatch(GraftGroup group, TimeProvider time)
             {
                 _silent[owner.Owner] = (owner.HeardAt, now);
             }
-            else if (time.GetElapsedTime(last.Since, now) >= TimeoutOf(owner.Lease) && group.IsLeader)
+            else if (time.GetElapsedTime(last.Since, now) >= TimeoutOf(owner.Lease) && group.IsElected)
             {
                 var expire = new LockCommand
                 {
