@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Server;
 using Graft.Server.Tests;
@@ -42,6 +43,18 @@ public sealed class StartTests
     [Fact]
     public void A_witness_joins_as_a_witness() =>
         Assert.Equal(MemberKind.Witness, Read("start", "c:1", "-c", "a:1,b:1,c:1", "--witness").JoinAs);
+
+    [Fact]
+    public void The_witness_flag_is_refused_for_a_member_that_stores_data()
+    {
+        ServerOptions start = Read("start", "c:1", "-c", "a:1", "--witness");
+        var member = new Member(new NodeId(7), MemberRole.Voter);
+
+        RoleFlags.ThrowIfIgnored(start, member with { IsWitness = true });
+        FailureException refused = Assert.Throws<FailureException>(() => RoleFlags.ThrowIfIgnored(start, member));
+
+        Assert.Equal(FailureCode.Refused, refused.Failure.Code);
+    }
 
     [Theory]
     // Every node gets the same list. The first node bootstraps once the others have confirmed that they have no data.

@@ -33,6 +33,9 @@ internal sealed class NodeHost : IAsyncDisposable
     /// </summary>
     internal Task<string> OtherCluster => _server.OtherCluster;
 
+    /// <summary>This node's entry in the default group's configuration, if any.</summary>
+    internal Consensus.Member? Member => _server.Node.Group().Members.Find(_server.Node.Id);
+
     internal string Cluster => _server.Node.Cluster.ToString();
 
     internal static async Task<NodeHost> StartAsync(NodeStart start, CancellationToken cancellation)

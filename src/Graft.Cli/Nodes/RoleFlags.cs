@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Graft.Consensus;
 using Graft.Server;
 
 namespace Graft.Cli;
@@ -27,6 +28,24 @@ internal static class RoleFlags
             (false, true) => MemberKind.Witness,
             _ => MemberKind.Voter,
         };
+
+    /// <exception cref="FailureException">A member that stores data was started as a witness.</exception>
+    internal static void ThrowIfIgnored(ServerOptions start, Member? member)
+    {
+        if (start.JoinAs == MemberKind.Witness && member is { IsWitness: false, Id: var id })
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"--witness: {start.DataDirectory} belongs to a node that stores data")
+                {
+                    Facts =
+                    [
+                        "to keep the node as it is, start it without --witness",
+                        $"to make it a witness, run graft member remove {id}, and start it with an empty directory",
+                    ],
+                }
+            );
+        }
+    }
 
     /// <exception cref="FailureException">The node would bootstrap a cluster in a role that can't lead.</exception>
     internal static void Validate(ServerOptions start)

@@ -122,6 +122,7 @@ internal static class ServedNode
             );
         }
 
+        RoleFlags.ThrowIfIgnored(start, node.Member);
         await preloading;
         Task ready = ReportReadyAsync(run, node, stop.Token);
         _ = ReportOtherClusterAsync(run, node.OtherCluster, data);

@@ -78,6 +78,19 @@ internal sealed class ClusterJoiner(
             Origin = NodeOrigin.Removed;
         }
 
+        if (
+            own?.View.Membership.Find(runtime.Identity.Node) is { IsWitness: var isWitness }
+            && isWitness != (options.JoinAs == MemberKind.Witness)
+        )
+        {
+            runtime.Events?.Noted(
+                own.Id,
+                $"This node {(isWitness ? "is a witness and stores no data" : "stores data and is not a witness")}, "
+                    + "although it is configured otherwise. To change its role, remove the member, and start the node "
+                    + "with an empty data directory."
+            );
+        }
+
         return missing;
     }
 
