@@ -5,14 +5,16 @@ namespace Graft.Cli.Tests;
 /// <summary>Status reports a new cluster that lacks some of its listed nodes.</summary>
 public sealed class FormingStatusTests
 {
-    [Fact]
-    public void Status_fails_without_a_majority_of_the_peers_and_warns_until_all_have_joined() =>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)] // A server's list has the node itself under another name, as in the Kubernetes manifests.
+    public void Status_fails_without_a_majority_of_the_peers_and_warns_until_all_have_joined(int listed) =>
         MemoryCluster.Play(async world =>
         {
             string[] names = ["a", "b", "c"];
             world.Configure = (_, options) =>
             {
-                options.Found = false;
+                (options.Found, options.ListedServers) = (false, listed);
                 Array.ForEach(names, name => options.Peers.Add(MemoryCluster.At(name)));
             };
             world.Around = static (name, machine) => name == "a" ? machine : throw new IOException("Crashed.");

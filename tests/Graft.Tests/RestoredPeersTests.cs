@@ -1,3 +1,4 @@
+using Graft.Network;
 using Graft.Storage;
 using static Graft.Tests.PeersTests;
 
@@ -32,14 +33,16 @@ public sealed class RestoredPeersTests
             Assert.Equal("saved,new", await MemoryCluster.ReadAsync(await world.StartAsync("b")));
         });
 
-    [Fact]
-    public void An_inspection_does_not_count_as_a_start() =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_inspection_does_not_count_as_a_start(bool isRecorded) =>
         MemoryCluster.Play(async world =>
         {
             byte[] backup = await BackUpAsync(await world.StartAsync("old"));
             foreach (string name in Three)
             {
-                Restore(world, name, backup);
+                Restore(world, name, backup, isRecorded);
                 _ = ClusterRecovery.Inspect(world.Disks[name]);
                 _ = ClusterRecovery.Plan([world.Disks[name]]);
             }
@@ -56,13 +59,15 @@ public sealed class RestoredPeersTests
             }
         });
 
-    [Fact]
-    public void Different_backups_are_refused() =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Different_backups_are_refused(bool isRecorded) =>
         MemoryCluster.Play(async world =>
         {
             GraftNode old = await world.StartAsync("old");
-            Restore(world, "a", await BackUpAsync(old));
-            Restore(world, "b", await BackUpAsync(old));
+            Restore(world, "a", await BackUpAsync(old), isRecorded);
+            Restore(world, "b", await BackUpAsync(old), isRecorded);
             UsePeers(world, "a", "b");
             Task<GraftNode> first = world.StartAsync("a");
             await world.World.DelayAsync(TimeSpan.FromSeconds(3));
@@ -97,6 +102,65 @@ public sealed class RestoredPeersTests
             Assert.Equal("saved", await MemoryCluster.ReadAsync(await restored));
         });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_restored_node_with_Join_joins_the_restored_first_node(bool isRecorded) =>
+        MemoryCluster.Play(async world =>
+        {
+            byte[] backup = await BackUpAsync(await world.StartAsync("old"));
+            Restore(world, "a", backup, isRecorded);
+            Restore(world, "b", backup, isRecorded);
+            Task<GraftNode> second = world.StartAsync("b", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            GraftNode first = await world.StartAsync("a");
+
+            Assert.Equal(first.Cluster, (await second).Cluster);
+        });
+
+    [Fact]
+    public void A_restored_node_with_Join_starts_the_cluster_if_the_others_are_empty() =>
+        MemoryCluster.Play(async world =>
+        {
+            Restore(world, "c", await BackUpAsync(await world.StartAsync("old")));
+
+            GraftNode[] nodes = await ContextTasks.WhenAllAsync(Three.Select(name => world.StartAsync(name, Three)));
+
+            Assert.Equal("saved", await MemoryCluster.ReadAsync(nodes[0]));
+            Assert.Single(nodes.Select(static node => node.Cluster).Distinct());
+        });
+
+    // Release 0.3.0 stops competing only for a peer whose reported address sorts before its own.
+    [Fact]
+    public void A_restored_node_outranks_an_empty_peer_of_an_older_release() =>
+        MemoryCluster.Play(async world =>
+        {
+            Restore(world, "b", await BackUpAsync(await world.StartAsync("old")));
+            UsePeers(world, "a", "b");
+            Task<GraftNode> restored = world.StartAsync("b");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            await using CallConnection probe = await CallConnection.OpenAsync(
+                new CallConnectionOptions { Expected = WaitingCall.Expected },
+                world.Network.At("a"),
+                MemoryCluster.At("b"),
+                world.World.Time,
+                CancellationToken.None
+            );
+
+            CallReply reply = await probe.CallAsync(
+                CallMethod.Wait,
+                GraftNode.DefaultGroup,
+                new WaitingCall(false, []).Encode(),
+                TimeSpan.FromSeconds(1),
+                CancellationToken.None
+            );
+
+            Assert.True(WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting));
+            Assert.True(waiting.IsFounding && string.CompareOrdinal(waiting.Address, "a:4001") < 0);
+            Assert.Equal((await world.StartAsync("a")).Cluster, (await restored).Cluster);
+        });
+
     private static async Task<byte[]> BackUpAsync(GraftNode node)
     {
         await MemoryCluster.WriteAsync(node, "saved");
@@ -105,12 +169,17 @@ public sealed class RestoredPeersTests
         return backup.ToArray();
     }
 
-    private static void Restore(MemoryCluster world, string name, byte[] backup)
+    // Release 0.3.0 doesn't record a restore.
+    private static void Restore(MemoryCluster world, string name, byte[] backup, bool isRecorded = true)
     {
         using var stream = new MemoryStream(backup);
         BackupInfo info = GraftBackup.Verify(stream);
         stream.Position = 0;
         ulong seed = name[0] + (ulong)world.World.Time.Elapsed.Ticks;
         BackupRestorer.Restore(stream, info, world.Disks[name] = new MemoryDisk(), seed, segmentBytes: 1 << 20);
+        if (!isRecorded)
+        {
+            world.Disks[name].Delete(RestoredDirectory.File);
+        }
     }
 }

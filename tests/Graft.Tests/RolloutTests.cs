@@ -166,8 +166,10 @@ public sealed class RolloutTests
                 (await node.StatusAsync()).Explain(),
                 StringComparison.Ordinal
             );
-            foreach (GroupId id in (GroupId[])[Second, GraftNode.DefaultGroup])
+            foreach (GroupId id in (GroupId[])[GraftNode.DefaultGroup, Second])
             {
+                await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+                Assert.False((await node.StatusAsync()).IsReady);
                 await node.Group(id).Roster.ChangeNowAsync(new(MembershipChange.None.Remove(lost)));
             }
 
@@ -208,6 +210,99 @@ public sealed class RolloutTests
 
             Assert.False(isReadyEarly);
             await UntilReadyAsync(world);
+        });
+
+    [Fact]
+    public void A_crash_while_joining_does_not_end_the_wait_for_a_lost_member() =>
+        MemoryCluster.Play(async world =>
+        {
+            NodeId lost = (await StartPeersAsync(world))[2].Id;
+            await world.StopAsync("c");
+            UsePeers(world, "a", "b", "d");
+            world.Around = static (_, _) => throw new IOException("Crashed.");
+            await Assert.ThrowsAsync<IOException>(() => world.StartAsync("d"));
+            world.Around = static (_, machine) => machine;
+
+            GraftNode node = await world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+
+            Assert.Contains($"member remove {lost}", (await node.StatusAsync()).Explain(), StringComparison.Ordinal);
+        });
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void A_member_whose_address_an_additional_node_takes_has_time_to_return(bool hasNames, bool returns) =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            world.Configure = (name, options) => options.Name = hasNames ? name : null;
+            await world.StartThreeAsync();
+            await world.Nodes["a"].CreateGroupAsync(Second, default, CancellationToken.None);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            world.Disks["d"] = world.Disks["c"];
+            await WipeAsync(world, "c");
+            UsePeers(world, hasNames ? Three : [.. Three, "d"]);
+            world.Configure += (name, options) => options.Name = hasNames && name == "c" ? "additional" : null;
+
+            Task<GraftNode> adding = world.StartAsync("c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+            GraftNode node = await (returns ? world.StartAsync("d") : adding);
+            await adding;
+            await UntilReadyAsync(world);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+
+            AssertMembers(world, node, voters: returns ? 4 : 3);
+        });
+
+    [Fact]
+    public void A_new_witness_skips_a_group_that_cannot_accept_it() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode[] nodes = await StartPeersAsync(world, MemberKind.Witness);
+            await nodes[0].Group(Second).ChangeMembersAsync(MembershipChange.None.Remove(nodes[1].Id));
+            UsePeers(world, [.. Three, "d"]);
+            world.Configure += static (_, options) => options.JoinAs = MemberKind.Witness;
+
+            GraftNode node = await world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            Assert.True((await node.StatusAsync()).IsReady);
+            Assert.False(nodes[0].Group(Second).Members.Contains(node.Id));
+        });
+
+    [Theory]
+    [InlineData("b", MemberKind.Witness, "is not a witness")]
+    [InlineData("c", MemberKind.Voter, "stores no data")]
+    public void A_restart_in_another_role_logs_a_warning(string name, MemberKind kind, string warning) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world, MemberKind.Witness);
+            await world.StopAsync(name);
+            var log = new TestLog();
+            world.Configure += (_, options) => (options.JoinAs, options.Logger) = (kind, log);
+
+            await world.StartAsync(name);
+            await UntilReadyAsync(world);
+
+            Assert.Contains(log.Lines, line => line.Text.Contains(warning, StringComparison.Ordinal));
+        });
+
+    [Fact]
+    public void A_new_cluster_stops_waiting_for_an_older_peer_that_joins_as_a_learner() =>
+        MemoryCluster.Play(async world =>
+        {
+            FormationGate.Expect(world.Disks["a"] = new MemoryDisk(), voters: 2, "b:4001");
+            world.Configure = static (_, options) => options.ForceNew = false;
+            GraftNode first = await world.StartAsync("a");
+            world.Configure = static (_, options) => options.JoinAs = MemberKind.Learner;
+            await world.StartAsync("unlisted", "a");
+            await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(first, "early"));
+
+            await world.StartAsync("b", "a");
+
+            Assert.Equal("1:x", await MemoryCluster.WriteAsync(first, "x"));
         });
 
     private static async Task<GraftNode[]> StartPeersAsync(MemoryCluster world, MemberKind third = MemberKind.Voter)

@@ -313,8 +313,7 @@ internal static class StartVerb
 
         // Ignore the default seed, which is a loopback address, for a --no-bootstrap node on a non-loopback address.
         // The node would wait for that seed forever, and no cluster could be created. So would a restored node.
-        bool wouldWait =
-            (typed.GetValue(NoBootstrap) && !listen.IsLoopback) || File.Exists(Path.Join(data, RestoredDirectory.File));
+        bool wouldWait = (typed.GetValue(NoBootstrap) && !listen.IsLoopback) || RestoredDirectory.IsAt(data);
         foreach (NodeAddress seed in wouldWait && run.Seeds.IsDefault ? [] : join)
         {
             server.Join.Add(seed);

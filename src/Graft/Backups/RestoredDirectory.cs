@@ -27,6 +27,20 @@ internal sealed class RestoredDirectory(IDisk disk)
             ? backup
             : "";
 
+    /// <summary>Whether a path is a readable directory into which a backup was restored.</summary>
+    internal static bool IsAt(string path)
+    {
+        try
+        {
+            return Directory.Exists(path)
+                && (Path.Exists(Path.Join(path, File)) || UnrecordedRestore.FindNode(new FileDisk(path)) is not null);
+        }
+        catch (DiskException)
+        {
+            return false;
+        }
+    }
+
     // Peers compare the description, so its wording must be the same in all releases.
     internal void Record(NodeId node, BackupInfo backup) =>
         disk.ReplaceRootFile(
@@ -64,8 +78,20 @@ internal sealed class RestoredDirectory(IDisk disk)
         ResumeDiscard();
     }
 
-    /// <summary>Completes a <see cref="Discard"/> that was interrupted, if any.</summary>
-    internal void ResumeDiscard()
+    /// <summary>
+    /// Completes an interrupted <see cref="Discard"/>, and records a restore by release 0.3.0. Call before opening the
+    /// log.
+    /// </summary>
+    internal void Prepare()
+    {
+        ResumeDiscard();
+        if (!disk.FileExists(File) && UnrecordedRestore.FindNode(disk) is { } node)
+        {
+            disk.ReplaceRootFile(File, Encoding.UTF8.GetBytes($"{node}\n{UnrecordedRestore.Describe(disk)}"));
+        }
+    }
+
+    private void ResumeDiscard()
     {
         using IDisposable? held = disk.FileExists(Discarding) ? Lock() : null;
         if (held is not null && disk.FileExists(Discarding))

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Graft.Consensus;
 using Graft.Storage;
 
@@ -11,16 +12,27 @@ namespace Graft;
 /// Only the bootstrapping node needs the gate. That node promotes no member until it can promote enough for the
 /// majority, so no other node can lead a group that has too few voters (docs/internals/founding.md).
 /// </remarks>
-internal sealed class FormationGate(IDisk disk)
+internal sealed class FormationGate
 {
     private const string File = "expected-voters";
+    private const int BytesMax = 64 << 10;
 
-    private volatile int _expected = BinaryPrimitives.TryReadInt32LittleEndian(
-        disk.ReadIfExists(File, sizeof(int)),
-        out int stored
-    )
-        ? stored
-        : 0;
+    private readonly IDisk _disk;
+
+    // The addresses of the nodes that count as voters only because their role is unknown.
+    private readonly HashSet<string> _presumed = new(StringComparer.Ordinal);
+    private volatile int _expected;
+
+    internal FormationGate(IDisk disk)
+    {
+        _disk = disk;
+        ReadOnlySpan<byte> content = disk.ReadIfExists(File, BytesMax);
+        if (BinaryPrimitives.TryReadInt32LittleEndian(content, out int stored))
+        {
+            _expected = stored;
+            _presumed.UnionWith(Encoding.UTF8.GetString(content[sizeof(int)..]).Split('\n'));
+        }
+    }
 
     /// <summary>Whether this node has bootstrapped a cluster in which a group may still have too few voters.</summary>
     internal bool IsForming => _expected > 0;
@@ -29,17 +41,29 @@ internal sealed class FormationGate(IDisk disk)
     internal int VotersMin => _expected is > 0 and var expected ? new MajorityQuorum(expected).Size : 0;
 
     /// <summary>Stores the number of voters that a cluster expects. Call before bootstrapping the cluster.</summary>
-    internal static void Expect(IDisk disk, int voters)
+    /// <param name="disk">The data directory.</param>
+    /// <param name="voters">The number of voters, including the presumed ones.</param>
+    /// <param name="presumed">The addresses of the nodes that may turn out to be learners.</param>
+    internal static void Expect(IDisk disk, int voters, params IEnumerable<string> presumed)
     {
         if (voters > 1)
         {
-            Span<byte> content = stackalloc byte[sizeof(int)];
+            byte[] content = [.. new byte[sizeof(int)], .. Encoding.UTF8.GetBytes(string.Join('\n', presumed))];
             BinaryPrimitives.WriteInt32LittleEndian(content, voters);
             disk.ReplaceRootFile(File, content);
         }
         else
         {
             disk.DeleteRootFile(File);
+        }
+    }
+
+    /// <summary>Stops waiting for a presumed voter. Must not overlap with itself or <see cref="Open"/>.</summary>
+    internal void RecordLearner(string address)
+    {
+        if (IsForming && _presumed.Remove(address))
+        {
+            _expected--;
         }
     }
 
@@ -56,7 +80,7 @@ internal sealed class FormationGate(IDisk disk)
     /// <exception cref="DiskException">The file could not be deleted.</exception>
     internal void Open()
     {
-        disk.DeleteRootFile(File);
+        _disk.DeleteRootFile(File);
         _expected = 0;
     }
 }

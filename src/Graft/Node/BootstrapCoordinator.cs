@@ -95,8 +95,11 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     /// <summary>Set if this node has decided to bootstrap a cluster, and a waiting node has an older format.</summary>
     internal MixedCluster? MixedCluster { get; private set; }
 
-    /// <summary>The number of waiting nodes that will vote, if this node has decided to bootstrap; else zero.</summary>
-    internal int ExpectedVoters { get; private set; }
+    /// <summary>The other waiting nodes, once each, if this node has decided to bootstrap; otherwise empty.</summary>
+    internal PeerProbeResult[] Others { get; private set; } = [];
+
+    // Release 0.3.0 knows nothing of backups, and yields only to a rival whose address sorts first.
+    private string RankedAddress => _own.Backup.Length > 0 ? $" {Address}" : Address.ToString();
 
     /// <summary>Sets what the peers learn about this node. Call before <see cref="WaitAsync"/>.</summary>
     /// <param name="kind">The role in which the node would join.</param>
@@ -108,10 +111,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             kind != MemberKind.Witness && (_shouldBootstrap || (backup.Length > 0 && kind == MemberKind.Voter));
     }
 
-    /// <summary>Waits indefinitely for a decision.</summary>
-    /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
-    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    internal async Task<NodeAddress?> WaitAsync(CancellationToken cancellation)
+    /// <summary>Creates the endpoint that responds to the probes of other nodes.</summary>
+    internal Endpoint CreateEndpoint()
     {
         var options = new EndpointOptions
         {
@@ -120,7 +121,15 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             Listen = Listen ?? Address,
             Advertised = Address,
         };
-        await using var endpoint = new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
+        return new Endpoint(options, network, time, new SeededRandom(InstanceId), this);
+    }
+
+    /// <summary>Waits indefinitely for a decision.</summary>
+    /// <returns>The address of a member to join through, or null if this node should bootstrap.</returns>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    internal async Task<NodeAddress?> WaitAsync(CancellationToken cancellation)
+    {
+        await using Endpoint endpoint = CreateEndpoint();
         await endpoint.StartAsync(cancellation);
         IsOver = false;
         _began = time.GetTimestamp();
@@ -198,24 +207,20 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             : "";
         if (wasBootstrapping && hasAll && shortage.Length == 0 && rivals.Length == 0 && HasProbedAll(addresses))
         {
-            HashSet<ulong> waiting = [InstanceId, .. found.Select(static each => each.Waiting!.Value.Life)];
+            Others =
+            [
+                .. found
+                    .Where(each => each.Waiting!.Value.Life != InstanceId)
+                    .DistinctBy(static each => each.Waiting!.Value.Life),
+            ];
             byte oldest = found.Select(static each => each.Format).Append(Format).Min();
-            MixedCluster = oldest < Format ? new MixedCluster(waiting.Count, oldest) : null;
-            ExpectedVoters = waiting.Count(life =>
-                life == InstanceId || !Array.Exists(found, each => each.IsLearner && each.Waiting!.Value.Life == life)
-            );
+            MixedCluster = oldest < Format ? new MixedCluster(Others.Length + 1, oldest) : null;
             return (null, true);
         }
 
         lock (_gate)
         {
-            // A node with a backup never yields to one without, which may run a release that doesn't know about it.
-            _isBootstrapping =
-                _shouldBootstrap
-                && restored is null
-                && !Array.Exists(found, each =>
-                    each.Backup == _own.Backup && each.Waiting is { } reply && rivals.Contains(reply) && IsBefore(reply)
-                );
+            _isBootstrapping = _shouldBootstrap && restored is null && !Array.Exists(rivals, IsBefore);
         }
 
         ReportReason(found, rivals, $"{warning} {shortage}".Trim());
@@ -268,7 +273,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         Peers is null ? $"start this node with -c {member}" : $"add {member} to Peers";
 
     private bool IsBefore(WaitingReply rival) =>
-        string.CompareOrdinal(rival.Address, Address.ToString()) is var order
+        string.CompareOrdinal(rival.Address, RankedAddress) is var order
         && (order < 0 || (order == 0 && rival.Life < InstanceId));
 
     // During the probes, an operator may have added a node, or a member may have contacted this one.
@@ -396,7 +401,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 {
                     Waiting = waiting,
                     Format = format,
-                    IsLearner = details.Span is [_, 1, ..],
+                    IsLearner = details.Span is [_, var role, ..] ? role == 1 : null,
                     Backup = details.Span is [_, _, .. var backup] ? Encoding.UTF8.GetString(backup) : "",
                 }
                 : new PeerProbeResult(address)
@@ -435,7 +440,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
         string[] troubles = [.. all.Where(static each => each.Length > 0)];
         string reason =
             troubles.Length > 0 ? string.Join(' ', troubles)
-            : rivals.Length > 0 ? $"{rivals[0].Address} has offered to bootstrap the cluster. Only one node will."
+            : rivals.Length > 0
+                ? $"{rivals[0].Address.Trim()} has offered to bootstrap the cluster. Only one node will."
             : Peers is not null ? "No peer belongs to a cluster yet."
             : $"No cluster has been bootstrapped yet. To create one, run this command once: graft bootstrap -c "
                 + string.Join(',', found.Select(static each => each.Address).Append(Address).Distinct().Order(ByText));
@@ -532,7 +538,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             return new(
                 new CallReply(
                     ReplyStatus.Done,
-                    new WaitingReply(_isBootstrapping, InstanceId, Address.ToString(), _reason).Encode()
+                    new WaitingReply(_isBootstrapping, InstanceId, RankedAddress, _reason).Encode()
                 )
             );
         }

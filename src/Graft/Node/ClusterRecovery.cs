@@ -242,6 +242,7 @@ public static class ClusterRecovery
     private static WriteAheadLog Open(IDisk disk, out SnapshotStore snapshots, out NodeIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(disk);
+        new RestoredDirectory(disk).Prepare();
         if (LogTools.Describe(disk) is not { Cluster: { } cluster, Node: { } node })
         {
             throw new RecoveryRefusedException(

@@ -32,8 +32,9 @@ internal static class DefaultName
             disk.FlushDirectory("");
         }
 
-        return disk.FileExists(Marker)
-            ? string.Create(CultureInfo.InvariantCulture, $"node-{node.Value & 0xFFFFFF:x6}")
-            : null;
+        return disk.FileExists(Marker) ? Of(node) : null;
     }
+
+    internal static string Of(NodeId node) =>
+        string.Create(CultureInfo.InvariantCulture, $"node-{node.Value & 0xFFFFFF:x6}");
 }

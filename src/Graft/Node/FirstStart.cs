@@ -55,7 +55,7 @@ internal sealed class FirstStart(IDisk disk)
     {
         BackupRestorer.ThrowIfInterrupted(disk);
         var restored = new RestoredDirectory(disk);
-        restored.ResumeDiscard();
+        restored.Prepare();
         string backup = restored.UnusedBackup;
         if (!IsNew && !(backup.Length > 0 && node.HasSeeds))
         {
@@ -68,18 +68,30 @@ internal sealed class FirstStart(IDisk disk)
             // A single node configured to bootstrap has no peers to check. Discard any decision that an earlier start
             // stored but never acted on.
             FormationGate.Expect(disk, voters: 1);
+            if (node.ListedServers > 1)
+            {
+                ListedNodes.Await(disk, node.ListedServers);
+            }
+
             End();
             return;
         }
 
         coordinator.Introduce(node.JoinAs, backup);
         NodeAddress? member = await coordinator.WaitAsync(cancellation);
+        BackupRestorer.ThrowIfInterrupted(disk);
+        restored.Prepare();
         if (restored.UnusedBackup != backup)
         {
             throw new IOException("The data directory changed while the node waited for its peers. Restart the node.");
         }
 
-        FormationGate.Expect(disk, coordinator.ExpectedVoters);
+        PeerProbeResult[] peers = coordinator.Others;
+        FormationGate.Expect(
+            disk,
+            voters: 1 + peers.Count(static each => each.IsLearner != true),
+            peers.Where(static each => each.IsLearner is null).Select(static each => each.Waiting!.Value.Address)
+        );
         if (member is { } address)
         {
             await (beforeJoin?.Invoke(address, cancellation) ?? Task.CompletedTask);
@@ -95,6 +107,7 @@ internal sealed class FirstStart(IDisk disk)
         }
         else
         {
+            ListedNodes.Await(disk, peers.Length + 1);
             node.Join.Clear();
         }
 

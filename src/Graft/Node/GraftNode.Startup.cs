@@ -145,12 +145,14 @@ public sealed partial class GraftNode
         CancellationToken cancellation
     )
     {
-        if (options.Peers.Count == 0)
+        BackupRestorer.ThrowIfInterrupted(seams.Disk);
+        var restored = new RestoredDirectory(seams.Disk);
+        restored.Prepare();
+        if (options.Peers.Count == 0 && (options.Join.Count == 0 || restored.UnusedBackup.Length == 0))
         {
             return await StartCoreAsync(options, seams, machines, cancellation);
         }
 
-        BackupRestorer.ThrowIfInterrupted(seams.Disk);
         var bootstrap = new PeerBootstrap(options, seams);
         GraftNode node;
         try
@@ -185,13 +187,16 @@ public sealed partial class GraftNode
         // A restore may also have started during the wait for the peers, when the directory is empty and unlocked.
         BackupRestorer.ThrowIfInterrupted(seams.Disk);
         var restored = new RestoredDirectory(seams.Disk);
-        restored.ResumeDiscard();
-        bool isRestored = restored.UnusedBackup.Length > 0;
         var random = new SeededRandom(seams.Seed);
         bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
         NodeIdentity? newIdentity = isNewNode
             ? await NodeBootstrap.RunAsync(options, seams, random, cancellation)
             : null;
+        if (isNewNode && options is { Found: false, Peers.Count: > 0 })
+        {
+            NewPeerMarker.Create(seams.Disk);
+        }
+
         NodeRuntime runtime = NodeRuntime.Open(
             seams,
             newIdentity,
@@ -233,11 +238,6 @@ public sealed partial class GraftNode
             if (options is { ForceNew: true, HasSeeds: false })
             {
                 FormationGate.Expect(seams.Disk, voters: 1);
-            }
-
-            if (options.Found && (isNewNode || isRestored))
-            {
-                ListedNodes.Await(seams.Disk, options);
             }
 
             node = new GraftNode(runtime, network, options, seams, defaultName, isNewNode);

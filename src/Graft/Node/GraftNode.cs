@@ -91,7 +91,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             Predecessors = predecessors,
         };
         var gate = new FormationGate(seams.Disk);
-        var check = new VoterCheckMarker(seams.Disk);
+        var marker = new NewPeerMarker(seams.Disk, options);
         _removals = new NodeRemovals(runtime, seams.Disk);
         (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
@@ -110,7 +110,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             stopping
         )
         {
-            Startup = new(runtime, network.Endpoint, options, gate, predecessors, check, Handle, isNewNode, stopping)
+            Startup = new(runtime, network.Endpoint, options, gate, predecessors, marker, Handle, isNewNode, stopping)
             {
                 Listed = new ListedNodes(seams.Disk, options),
             },

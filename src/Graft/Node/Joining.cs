@@ -54,6 +54,7 @@ internal sealed partial class Joining(
         var clock = new NodeClock(seams.Time);
         Instant deadline = clock.Now + options.JoinTimeout;
         string lastLogged = "";
+        await using var responder = new ProbeResponder(options, seams);
         while (true)
         {
             List<string> errors = [];
@@ -73,6 +74,10 @@ internal sealed partial class Joining(
                 catch (IOException failure) when (failure is not HelloRefusedException { Refusal.IsPassing: false })
                 {
                     errors.Add($"{address}: {failure.Message}");
+                    if (failure is HelloRefusedException { Refusal.Text: WaitingCall.Refusal })
+                    {
+                        await responder.EnsureStartedAsync(cancellation);
+                    }
                 }
             }
 
@@ -327,7 +332,7 @@ internal sealed partial class Joining(
                 (MemberKind.Voter, false) => MembershipChange.None.Add(self),
                 (MemberKind.Witness, false) => MembershipChange.None.AddWitness(self),
                 (MemberKind.Witness, true) => await endpoint.TryListAsync(leader, group, cancellation) is { } view
-                    ? Predecessors.NextChange(view)
+                    ? Predecessors.NextChange(group, view)
                     : null,
                 _ => MembershipChange.None.AddLearner(self),
             };

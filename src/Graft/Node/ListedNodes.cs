@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Storage;
 
@@ -9,18 +10,24 @@ internal sealed class ListedNodes(IDisk disk, NodeOptions options)
 {
     private const string Marker = "awaiting-peers";
 
-    private volatile bool _areAwaited = disk.FileExists(Marker);
+    private volatile int _count = BinaryPrimitives.TryReadInt32LittleEndian(
+        disk.ReadIfExists(Marker, sizeof(int)),
+        out int stored
+    )
+        ? stored
+        : 0;
 
     /// <summary>The number of listed nodes, or null if none is awaited.</summary>
-    internal int? Awaited => _areAwaited ? CountOf(options) : null;
+    internal int? Awaited => _count is > 0 and var count ? Math.Min(count, CountOf(options)) : null;
 
-    /// <summary>Call when the node bootstraps a cluster.</summary>
-    internal static void Await(IDisk disk, NodeOptions options)
+    /// <summary>Call when the node decides to bootstrap a cluster.</summary>
+    /// <param name="disk">The data directory.</param>
+    /// <param name="nodes">The number of different nodes. The options may list this node under another name.</param>
+    internal static void Await(IDisk disk, int nodes)
     {
-        if (CountOf(options) > 1)
-        {
-            disk.ReplaceRootFile(Marker, []);
-        }
+        Span<byte> content = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(content, nodes);
+        disk.ReplaceRootFile(Marker, content);
     }
 
     /// <exception cref="DiskException">The marker could not be deleted.</exception>
@@ -29,9 +36,9 @@ internal sealed class ListedNodes(IDisk disk, NodeOptions options)
         if (FormationRules.CountJoined(members) >= Awaited)
         {
             disk.DeleteRootFile(Marker);
-            _areAwaited = false;
+            _count = 0;
         }
     }
 
-    private static int CountOf(NodeOptions options) => Math.Max(options.ExpectedPeers, options.ListedServers);
+    internal static int CountOf(NodeOptions options) => Math.Max(options.ExpectedPeers, options.ListedServers);
 }

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Graft;
 
 /// <summary>
-/// Decides whether a node with <see cref="NodeOptions.Peers"/> bootstraps the cluster or joins it
-/// (docs/internals/founding.md).
+/// Decides whether a node with <see cref="NodeOptions.Peers"/>, or a restored node with
+/// <see cref="NodeOptions.Join"/>, bootstraps the cluster or joins it (docs/internals/founding.md).
 /// </summary>
 internal sealed partial class PeerBootstrap(NodeOptions options, NodeSeams seams)
 {
@@ -18,12 +18,14 @@ internal sealed partial class PeerBootstrap(NodeOptions options, NodeSeams seams
     private readonly FirstStart _first = new(seams.Disk);
     private readonly PeerDiscovery _peers = new(options, seams.Network);
 
+    internal static ulong InstanceIdOf(NodeSeams seams) => new SeededRandom(seams.Seed ^ InstanceSalt).NextUInt64();
+
     /// <summary>Waits for the peers, unless the node has data.</summary>
     /// <returns>A copy of the options, in which the decision sets <c>Found</c> or <c>Join</c>.</returns>
     internal async Task<NodeOptions> DecideAsync(CancellationToken cancellation)
     {
         NodeOptions decided = options.Copy();
-        if (options is { Advertised: null, Listen.IsAny: true })
+        if (options is { Advertised: null, Listen.IsAny: true, Peers.Count: > 0 })
         {
             decided.Advertised = await WaitForOwnAddressAsync(cancellation);
         }
@@ -32,10 +34,10 @@ internal sealed partial class PeerBootstrap(NodeOptions options, NodeSeams seams
         {
             Address = decided.Advertised ?? decided.Listen,
             Listen = decided.Listen,
-            Join = [],
-            Peers = _peers,
+            Join = [.. options.Join],
+            Peers = options.Peers.Count > 0 ? _peers : null,
             ShouldBootstrap = options.JoinAs == MemberKind.Voter && (options.ForceNew || !_first.WasRefused),
-            InstanceId = new SeededRandom(seams.Seed ^ InstanceSalt).NextUInt64(),
+            InstanceId = InstanceIdOf(seams),
         };
         await _first.DecideAsync(coordinator, decided, beforeJoin: null, cancellation);
         return decided;

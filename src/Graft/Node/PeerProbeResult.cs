@@ -22,8 +22,8 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// <summary>The <see cref="BootstrapCoordinator.Format"/> of a peer that has no data.</summary>
     internal byte Format { get; init; }
 
-    /// <summary>Whether a waiting peer will join as a learner.</summary>
-    internal bool IsLearner { get; init; }
+    /// <summary>Whether a waiting peer will join as a learner. Null up to release 0.3.0, which doesn't say.</summary>
+    internal bool? IsLearner { get; init; }
 
     /// <summary>The backup that the peer or its cluster was restored from, or empty.</summary>
     internal string Backup { get; init; } = "";

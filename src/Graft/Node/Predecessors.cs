@@ -22,12 +22,16 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
     private const int SilenceMin = 2;
     private const int OverlapMin = 10;
 
+    // How long a member that may only be moving to another address has to return.
+    private static readonly TimeSpan MoveTimeout = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
     private readonly Instant _startedAt = runtime.Clock.Now;
 
     // Null unless a replacement is in progress. Empty if all suspected members have turned out to be alive.
     private volatile NodeId[]? _nodes = disk.FileExists(File) ? Read(disk) : null;
     private bool _isOver;
+    private bool _hasReportedWait;
 
     internal bool IsReplacing => _nodes is not null;
 
@@ -72,9 +76,10 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
     internal bool IsPendingIn(Membership members) => AreIn(members) || AwaitsPromotion(members);
 
     /// <summary>Returns the next change to a group, or null if the node must wait.</summary>
+    /// <param name="group">The group.</param>
     /// <param name="view">The members, as the leader sees them.</param>
     /// <exception cref="DiskException">The IDs could not be stored.</exception>
-    internal MembershipChange? NextChange(MembersView view)
+    internal MembershipChange? NextChange(GroupId group, MembersView view)
     {
         foreach (MemberView member in ListIn(view).Where(member => IsAlive(view, member)))
         {
@@ -84,6 +89,13 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         MemberView[] lost = ListIn(view);
         MembershipChange removal = lost.Aggregate(MembershipChange.None, static (all, each) => all.Remove(each.Node));
         if (view.IsChanging || Array.Exists(lost, each => each.SilentFor <= options.ElectionTimeout * SilenceMin))
+        {
+            return null;
+        }
+
+        // The default group decides for all groups whether a member is lost.
+        Membership cluster = runtime.Find(GraftNode.DefaultGroup)!.View.Membership;
+        if (lost.Any(each => group == GraftNode.DefaultGroup ? MayBeMoving(view, each) : cluster.Contains(each.Node)))
         {
             return null;
         }
@@ -130,6 +142,29 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         view.Membership.Contains(Self)
             ? member.Match >= view.Index
             : view.IsUp(member) && runtime.Clock.Now - _startedAt > options.ElectionTimeout * OverlapMin;
+
+    // Addresses are reused, so this node may be an additional one that was given the address of a restarting member.
+    // That is likely if their names differ, or if the cluster lacks a listed node even with this one.
+    private bool MayBeMoving(MembersView view, MemberView member)
+    {
+        int running = 1 + view.Members.Count(each => each.Node != Self && view.IsUp(each));
+        bool isOtherNode =
+            options.Name is { } name && member.Name.Length > 0 && member.Name != DefaultName.Of(member.Node)
+                ? member.Name != name
+                : running < ListedNodes.CountOf(options);
+        bool mayBeMoving =
+            isOtherNode && member.SilentFor < MoveTimeout && runtime.Clock.Now - _startedAt < MoveTimeout;
+        if (mayBeMoving && !Interlocked.Exchange(ref _hasReportedWait, true))
+        {
+            runtime.Events?.Noted(
+                GraftNode.DefaultGroup,
+                $"{member.Node} may be restarting at another address, so it is replaced only after a minute of "
+                    + $"silence. If that member is lost, you can run: graft member remove {member.Node}"
+            );
+        }
+
+        return mayBeMoving;
+    }
 
     private bool Update(NodeId node, bool isPredecessor)
     {

@@ -13,7 +13,7 @@ internal sealed class StartupReadiness(
     NodeOptions options,
     FormationGate formation,
     Predecessors predecessors,
-    VoterCheckMarker voterCheck,
+    NewPeerMarker newPeer,
     bool isNewNode
 )
 {
@@ -23,8 +23,10 @@ internal sealed class StartupReadiness(
     private readonly SortedDictionary<GroupId, (Term Term, LogIndex Index)> _goals = [];
     private readonly SortedSet<GroupId> _caughtUp = [];
     private readonly SortedSet<GroupId> _unhosted = [];
+
+    // The result of each group's latest voter check: a voter that has not responded, or null if all have.
+    private readonly SortedDictionary<GroupId, MemberView?> _silentVoters = [];
     private volatile GroupId[]? _witnessed;
-    private volatile string? _surplus = "The node is checking that all voters respond.";
     private volatile bool _isReady;
 
     /// <inheritdoc cref="NodeStatus.StartupPending"/>
@@ -45,18 +47,6 @@ internal sealed class StartupReadiness(
     /// <summary>Whether this node is a witness that must ask a member which groups to join.</summary>
     internal bool NeedsGroupList =>
         _witnessed is null && Default is { IsWitness: true } && (options.Peers.Count > 0 || predecessors.IsReplacing);
-
-    /// <summary>
-    /// Whether this node has joined a cluster that already had all of its peers. The node may then have returned at
-    /// another address, where it can't identify its predecessor.
-    /// </summary>
-    internal bool NeedsVoterCheck =>
-        _surplus is not null
-        && options.Peers.Count > 0
-        && Default?.Membership is { } members
-        && members.IsVoter(Self)
-        && members.Members.Length > options.ExpectedPeers
-        && (isNewNode || voterCheck.Exists());
 
     private NodeId Self => runtime.Identity.Node;
 
@@ -85,6 +75,37 @@ internal sealed class StartupReadiness(
         }
     }
 
+    /// <summary>Returns why this node must wait for the group's voters to respond, or null if it needn't.</summary>
+    /// <remarks>
+    /// A new node that finds a surplus member may have returned at another address, where it can't identify its
+    /// predecessor. That member may also have been removed from only some of the groups.
+    /// </remarks>
+    internal string? DescribeVoterCheck(GroupActor group)
+    {
+        Membership members = group.View.Membership;
+        if (
+            !newPeer.Exists
+            || !members.IsVoter(Self)
+            || (
+                members.Members.Length <= options.ExpectedPeers
+                && Array.TrueForAll(members.IncomingVoters.ToArray(), Default!.Membership.Contains)
+            )
+        )
+        {
+            return null;
+        }
+
+        lock (_gate)
+        {
+            return !_silentVoters.TryGetValue(group.Id, out MemberView? silent)
+                    ? $"The node is checking that all voters of {group.Id} respond."
+                : silent is null ? null
+                : $"{group.Id} has members besides the {options.ExpectedPeers} peers, and {silent.Node} at "
+                    + $"{silent.Address} has not responded since this node joined. Start that member, or remove it if "
+                    + $"it is lost: graft member remove {silent.Node}";
+        }
+    }
+
     internal void RecordLeaderView(GroupId group, MembersView view)
     {
         bool hasRole =
@@ -97,13 +118,13 @@ internal sealed class StartupReadiness(
             }
         }
 
-        if (group == GraftNode.DefaultGroup && view.Membership.IsVoter(Self) && !view.IsChanging)
+        if (view.Membership.IsVoter(Self) && !view.IsChanging && !predecessors.IsPendingIn(view.Membership))
         {
-            _surplus = view.Members.FirstOrDefault(each => each.Member.IsVoter && each.Match < view.Index) is { } silent
-                ? $"The cluster has more members than the {options.ExpectedPeers} peers, and {silent.Node} at "
-                    + $"{silent.Address} has not responded since this node joined. Start that member, or remove it if "
-                    + $"it is lost: graft member remove {silent.Node}"
-                : null;
+            MemberView? silent = view.Members.FirstOrDefault(each => each.Member.IsVoter && each.Match < view.Index);
+            lock (_gate)
+            {
+                _silentVoters[group] = silent;
+            }
         }
     }
 
@@ -143,11 +164,7 @@ internal sealed class StartupReadiness(
                 .Take(Planted.ReadyAfterDefaultGroup ? 1 : int.MaxValue)
                 .Select(Evaluate)
                 .FirstOrDefault(static reason => reason is not null)
-                ?? (
-                    NeedsGroupList ? "The node is asking the other members for the list of groups."
-                    : NeedsVoterCheck ? _surplus
-                    : null
-                );
+                ?? (NeedsGroupList ? "The node is asking the other members for the list of groups." : null);
 
     private string? Evaluate(GroupId id)
     {
@@ -164,7 +181,7 @@ internal sealed class StartupReadiness(
             : own.Role == MemberRole.Joining || (mustVote && !own.IsVoter) ? $"The node is not a voter of {id} yet."
             : !HasCaughtUp(group) || members.IsJoint || view.Applied < view.MembershipIndex
                 ? $"The node has not caught up in {id} since it started."
-            : null;
+            : DescribeVoterCheck(group);
     }
 
     private bool HasCaughtUp(GroupActor group)
@@ -190,7 +207,7 @@ internal sealed class StartupReadiness(
         }
 
         // A leader has every committed entry, and only needs to replay its log.
-        if (group.IsLeader && _goals.GetValueOrDefault(group.Id).Term < view.Term)
+        if (group.IsElected && _goals.GetValueOrDefault(group.Id).Term < view.Term)
         {
             _goals[group.Id] = (view.Term, view.MembershipIndex);
         }

@@ -14,7 +14,7 @@ internal sealed class StartupSteps(
     NodeOptions options,
     FormationGate formation,
     Predecessors predecessors,
-    VoterCheckMarker voterCheck,
+    NewPeerMarker newPeer,
     Func<GroupActor, GraftGroup> handle,
     bool isNewNode,
     CancellationToken stopping
@@ -27,8 +27,7 @@ internal sealed class StartupSteps(
     // The default group's latest configuration, and the time by which its members should have started their groups.
     private (LogIndex Index, Instant At) _settled = (LogIndex.Zero, Instant.Never);
 
-    internal StartupReadiness Readiness { get; } =
-        new(runtime, options, formation, predecessors, voterCheck, isNewNode);
+    internal StartupReadiness Readiness { get; } = new(runtime, options, formation, predecessors, newPeer, isNewNode);
 
     internal FormationGate Formation => formation;
 
@@ -48,6 +47,7 @@ internal sealed class StartupSteps(
         {
             try
             {
+                RecordLearners(first.View.Membership);
                 if (formation.IsForming && (Readiness.ListGroups().All(HasFormed) || await RestLackHostsAsync(first)))
                 {
                     formation.Open();
@@ -57,15 +57,11 @@ internal sealed class StartupSteps(
                 if (Readiness.Pending is null)
                 {
                     predecessors.End();
-                    voterCheck.Delete();
+                    newPeer.Delete();
                     if (!formation.IsForming && Listed.Awaited is null)
                     {
                         return;
                     }
-                }
-                else if (!predecessors.IsReplacing && Readiness.NeedsVoterCheck)
-                {
-                    voterCheck.Create();
                 }
 
                 if (Readiness.NeedsGroupList && IsVoter(first) && await queryGroups(first, stopping) is { } groups)
@@ -107,6 +103,28 @@ internal sealed class StartupSteps(
         }
     }
 
+    private void RecordLearners(Membership members)
+    {
+        foreach (Member member in members.Members)
+        {
+            if (member.Role == MemberRole.Learner && endpoint.FindAddress?.Invoke(member.Id) is { } address)
+            {
+                formation.RecordLearner(address.ToString());
+            }
+        }
+    }
+
+    // Whether the default group's members have had the time to start and join the other groups.
+    private bool HasSettled(GroupView first)
+    {
+        if (_settled.Index != first.MembershipIndex)
+        {
+            _settled = (first.MembershipIndex, runtime.Clock.Now + NetworkEvent.StartupGrace);
+        }
+
+        return runtime.Clock.Now >= _settled.At;
+    }
+
     // A group that is created after this entry of the default group starts with enough voters.
     private bool HasFormed(GroupId id) =>
         runtime.Find(id) is { HasReplayed: true, View: var view }
@@ -117,12 +135,7 @@ internal sealed class StartupSteps(
     private async Task<bool> RestLackHostsAsync(GroupActor first)
     {
         GroupView view = first.View;
-        if (_settled.Index != view.MembershipIndex)
-        {
-            _settled = (view.MembershipIndex, runtime.Clock.Now + NetworkEvent.StartupGrace);
-        }
-
-        if (!HasFormed(first.Id) || runtime.Clock.Now < _settled.At)
+        if (!HasSettled(view) || !HasFormed(first.Id))
         {
             return false;
         }
@@ -148,18 +161,17 @@ internal sealed class StartupSteps(
     private bool IsVoter(GroupActor group) =>
         group.View is { Leader: not null } view && view.Membership.IsVoter(runtime.Identity.Node);
 
-    // A new witness among Peers joins every group. Any other witness keeps its own groups, or its predecessor's.
     private async Task JoinAsWitnessAsync(GroupActor first, IReadOnlyCollection<GroupId> groups)
     {
         List<GroupId> wanted = [];
+        bool isComplete = true;
         foreach (GroupId id in groups)
         {
-            bool isMember = runtime.Find(id)?.View.Membership.Contains(runtime.Identity.Node) == true;
-            bool isWanted = options.Peers.Count > 0 && (isNewNode || predecessors.IsReplacing || isMember);
-            switch (isWanted ? true : await HasPredecessorAsync(first, id))
+            switch (await ShouldWitnessAsync(first, id))
             {
                 case null:
-                    return;
+                    isComplete = false;
+                    break;
                 case true:
                     runtime.RequestJoin(id);
                     wanted.Add(id);
@@ -167,22 +179,44 @@ internal sealed class StartupSteps(
             }
         }
 
-        Readiness.RecordWitnessed([.. wanted]);
+        if (isComplete)
+        {
+            Readiness.RecordWitnessed([.. wanted]);
+        }
     }
 
-    // Returns null if no member can tell.
-    private async Task<bool?> HasPredecessorAsync(GroupActor first, GroupId id)
+    // A witness keeps its own groups, and its predecessor's. A new witness among Peers also joins every group that can
+    // accept it. Returns null if that isn't known yet.
+    private async Task<bool?> ShouldWitnessAsync(GroupActor first, GroupId id)
     {
-        foreach (Member member in first.View.Membership.Members.ToArray().Where(static each => !each.IsWitness))
+        NodeId self = runtime.Identity.Node;
+        if (runtime.Find(id)?.View.Membership.Contains(self) == true)
+        {
+            return true;
+        }
+
+        Member[] cluster = first.View.Membership.Members.ToArray();
+        foreach (Member member in cluster.Where(static each => !each.IsWitness))
         {
             if (await endpoint.TryDescribeAsync(member.Id, id, stopping) is { Membership.Members.IsEmpty: false } info)
             {
-                return predecessors.AreIn(info.Membership) || info.Membership.Contains(runtime.Identity.Node);
+                return predecessors.AreIn(info.Membership) || info.Membership.Contains(self) ? true
+                    : !newPeer.Exists ? false
+                    : AcceptsWitness(info.Membership.Members.ToArray(), cluster) ? true
+                    : HasSettled(first.View) ? false
+                    : null;
             }
         }
 
         return null;
     }
+
+    // Witnesses must never form a quorum by themselves. Of two that join at once, the lower ID gets the last place.
+    private bool AcceptsWitness(Member[] group, Member[] cluster) =>
+        group
+            .UnionBy(cluster.Where(each => each.Id.Value < runtime.Identity.Node.Value), static each => each.Id)
+            .Count(static each => each.IsWitness)
+        < group.Count(static each => each is { IsWitness: false, Role: MemberRole.Voter or MemberRole.Joining });
 
     private async Task AdvanceAsync(GroupId id)
     {
@@ -201,7 +235,7 @@ internal sealed class StartupSteps(
         GroupView local = group.View;
         bool isReplacing =
             local.Membership.Contains(runtime.Identity.Node) && predecessors.IsPendingIn(local.Membership);
-        bool needsView = Readiness.NeedsGoal(group) || (id == GraftNode.DefaultGroup && Readiness.NeedsVoterCheck);
+        bool needsView = Readiness.NeedsGoal(group) || Readiness.DescribeVoterCheck(group) is not null;
         if (local is not { Leader: not null, Removed: null } || !(isReplacing || needsView))
         {
             return;
@@ -215,7 +249,7 @@ internal sealed class StartupSteps(
             if (
                 isReplacing
                 && view.Membership.Contains(runtime.Identity.Node)
-                && predecessors.NextChange(view) is { } change
+                && predecessors.NextChange(id, view) is { } change
             )
             {
                 await roster.ChangeAsync(new MembersRequest(change, view.Index), MemberQueries.Timeout, stopping);

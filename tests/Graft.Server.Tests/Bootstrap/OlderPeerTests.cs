@@ -38,6 +38,7 @@ public sealed class OlderPeerTests
 
             Assert.Equal(0, peer.OverloadedReplies);
             Assert.Equal(format == 0 ? null : new MixedCluster(2, format), coordinator.MixedCluster);
+            Assert.Null(Assert.Single(coordinator.Others).IsLearner);
         });
 
     [Theory]
