@@ -257,6 +257,24 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    public void A_moved_node_can_be_wiped_as_soon_as_it_is_ready() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world);
+            await ContextTasks.WhenAllAsync(Three.Select(world.StopAsync));
+            world.Disks["d"] = world.Disks["c"];
+            UsePeers(world, "a", "b", "d");
+            await StartAllAsync(world, "a", "b", "d");
+            await UntilReadyAsync(world);
+
+            await WipeAsync(world, "d");
+            GraftNode node = await world.StartAsync("d");
+            await UntilReadyAsync(world);
+
+            AssertMembers(world, node, voters: 3);
+        });
+
+    [Fact]
     public void A_new_witness_skips_a_group_that_cannot_accept_it() =>
         MemoryCluster.Play(async world =>
         {

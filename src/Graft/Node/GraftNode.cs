@@ -85,11 +85,12 @@ public sealed partial class GraftNode : IAsyncDisposable
                 files.AddFacts(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
-        var predecessors = new Predecessors(runtime, seams.Disk, options);
+        var replaced = new Predecessors(runtime, seams.Disk, options);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping)
         {
-            Predecessors = predecessors,
+            Predecessors = replaced,
         };
+        Endpoint endpoint = network.Endpoint;
         var gate = new FormationGate(seams.Disk);
         var marker = new NewPeerMarker(seams.Disk, options);
         _removals = new NodeRemovals(runtime, seams.Disk);
@@ -110,7 +111,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             stopping
         )
         {
-            Startup = new(runtime, network.Endpoint, options, gate, predecessors, marker, Handle, isNewNode, stopping)
+            Startup = new(runtime, endpoint, options, _addresses, gate, replaced, marker, Handle, isNewNode, stopping)
             {
                 Listed = new ListedNodes(seams.Disk, options),
             },

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -12,7 +13,7 @@ internal sealed class NodeAddresses(
 )
 {
     // The groups that have this node's address, whether announced since this start or already known.
-    private readonly SortedSet<GroupId> _announced = [];
+    private readonly ConcurrentDictionary<GroupId, bool> _announced = [];
 
     /// <summary>The address at which other nodes reach this one.</summary>
     internal NodeAddress Own => options.Advertised ?? network.Endpoint.ListenAddress;
@@ -56,6 +57,14 @@ internal sealed class NodeAddresses(
         }
     }
 
+    /// <summary>Whether the group's other members still have this node's previous address. Thread-safe.</summary>
+    /// <remarks>If the node lost its disk now, its successor could not recognize it by the address.</remarks>
+    internal bool IsOutdatedIn(GroupActor group) =>
+        group.View is { IsWitness: false, Membership.Members.Length: > 1 }
+        && !_announced.ContainsKey(group.Id)
+        && NodeAddress.TryParse(group.OwnAddress, out NodeAddress recorded, out _)
+        && recorded != Own;
+
     /// <summary>Writes this node's address into a group's log.</summary>
     internal async Task AnnounceAsync(GroupActor group, TimeSpan timeout, CancellationToken cancellation)
     {
@@ -87,10 +96,10 @@ internal sealed class NodeAddresses(
                 continue;
             }
 
-            bool isRepeated = _announced.Contains(group.Id);
+            bool isRepeated = _announced.ContainsKey(group.Id);
             if (IsAnnounced(group.OwnAddress, isRepeated))
             {
-                _announced.Add(group.Id);
+                _announced[group.Id] = true;
                 continue;
             }
 
@@ -114,7 +123,7 @@ internal sealed class NodeAddresses(
                     await AnnounceAsync(group, options.DefaultTimeout, stopping);
                 }
 
-                _announced.Add(group.Id);
+                _announced[group.Id] = true;
             }
             catch (GraftException)
             {

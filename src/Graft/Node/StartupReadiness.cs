@@ -11,6 +11,7 @@ namespace Graft;
 internal sealed class StartupReadiness(
     NodeRuntime runtime,
     NodeOptions options,
+    NodeAddresses addresses,
     FormationGate formation,
     Predecessors predecessors,
     NewPeerMarker newPeer,
@@ -181,6 +182,7 @@ internal sealed class StartupReadiness(
             : own.Role == MemberRole.Joining || (mustVote && !own.IsVoter) ? $"The node is not a voter of {id} yet."
             : !HasCaughtUp(group) || members.IsJoint || view.Applied < view.MembershipIndex
                 ? $"The node has not caught up in {id} since it started."
+            : addresses.IsOutdatedIn(group) ? $"The node has not recorded its new address in {id} yet."
             : DescribeVoterCheck(group);
     }
 

@@ -12,6 +12,7 @@ internal sealed class StartupSteps(
     NodeRuntime runtime,
     Endpoint endpoint,
     NodeOptions options,
+    NodeAddresses addresses,
     FormationGate formation,
     Predecessors predecessors,
     NewPeerMarker newPeer,
@@ -27,7 +28,8 @@ internal sealed class StartupSteps(
     // The default group's latest configuration, and the time by which its members should have started their groups.
     private (LogIndex Index, Instant At) _settled = (LogIndex.Zero, Instant.Never);
 
-    internal StartupReadiness Readiness { get; } = new(runtime, options, formation, predecessors, newPeer, isNewNode);
+    internal StartupReadiness Readiness { get; } =
+        new(runtime, options, addresses, formation, predecessors, newPeer, isNewNode);
 
     internal FormationGate Formation => formation;
 
