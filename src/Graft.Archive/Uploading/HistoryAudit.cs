@@ -21,6 +21,7 @@ internal sealed class HistoryAudit
     private readonly Uptime _clock;
     private readonly ObjectProbes _probes;
     private readonly Lock _gate = new();
+    private readonly EpochPromises _epochs = new();
 
     // Zero until the first audit.
     private LogIndex _promised;
@@ -42,13 +43,15 @@ internal sealed class HistoryAudit
         (_archive, _group, _options, _clock) = (archive, (group.Id, group.Epoch), options, clock);
         _probes = new(archive, _group.Id, _group.Epoch, checks, clock);
         _probes.Load(options.LoadProbes?.Invoke(group.Id) ?? []);
+        IReadOnlyList<string> lines = options.LoadPromise?.Invoke(group.Id) ?? [];
+        _epochs.Load(lines);
         ulong[] saved =
         [
-            .. (options.LoadPromise?.Invoke(group.Id) ?? []).Select(static line =>
+            .. lines.Select(static line =>
                 ulong.TryParse(line, CultureInfo.InvariantCulture, out ulong number) ? number : 0
             ),
         ];
-        if (saved is [var epoch, var promised, var floor] && epoch == _group.Epoch.Value)
+        if (saved is [var epoch, var promised, var floor, ..] && epoch == _group.Epoch.Value)
         {
             (_promised, _floor) = (new(promised), new(floor));
         }
@@ -61,7 +64,7 @@ internal sealed class HistoryAudit
         {
             lock (_gate)
             {
-                return _shortfall is { } found && found.First > _promised ? found.Why : null;
+                return _shortfall is { } found && found.First > _promised ? found.Why : _epochs.Loss;
             }
         }
     }
@@ -79,6 +82,8 @@ internal sealed class HistoryAudit
         lock (_gate)
         {
             Promise(_promised, floor: LogIndex.Max(first, _shortfall?.First ?? default));
+            _epochs.Clear();
+            SavePromises();
             return _floor;
         }
     }
@@ -112,10 +117,14 @@ internal sealed class HistoryAudit
     {
         TimeSpan deadline = _clock.Now + ReadTime;
         GroupHistory all = HistoryOf(listing, static _ => true);
-        var parts = all.Bases.SelectMany(Retention.NamesOf).ToHashSet(StringComparer.Ordinal);
+        StoredObject[] permanent = [.. listing.Permanent, .. listing.OfEarlierEpochs];
+        var parts = HistoriesOf(permanent)
+            .SelectMany(static each => each.Bases)
+            .SelectMany(Retention.NamesOf)
+            .ToHashSet(StringComparer.Ordinal);
         StoredObject[] data =
         [
-            .. listing.Permanent.Where(each => parts.Contains(each.Name) || ObjectName.Parse(each.Name) is LogName),
+            .. permanent.Where(each => parts.Contains(each.Name) || ObjectName.Parse(each.Name) is LogName),
         ];
         bool isComplete = await _probes.ReadAsync(data, keys, deadline, cancellation);
         Shortfall? found = Compare(listing, all, keys);
@@ -146,7 +155,30 @@ internal sealed class HistoryAudit
             (_shortfall, _isIncomplete) = (found, !isComplete);
         }
 
+        if (isComplete)
+        {
+            CheckEpochs(HistoriesOf(permanent.Where(each => _probes.FindError(each, keys) is null)));
+        }
+
         return true;
+    }
+
+    private static IReadOnlyList<GroupHistory> HistoriesOf(IEnumerable<StoredObject> permanent) =>
+        Inventory.Of([.. permanent], new Dictionary<TailName, IReadOnlyList<LogRun>>()).Histories;
+
+    private void CheckEpochs(IReadOnlyList<GroupHistory> readable)
+    {
+        DateTimeOffset now = _clock.ToWallClock(_clock.Now);
+        DateTimeOffset since = now.AddTicks(-Math.Min(_options.Retention.Ticks, now.UtcTicks));
+        lock (_gate)
+        {
+            string[] before = _epochs.Save();
+            _epochs.Update(readable, _group.Epoch, _shortfall is not { } found || !IsPromised(found), since);
+            if (!before.SequenceEqual(_epochs.Save(), StringComparer.Ordinal))
+            {
+                SavePromises();
+            }
+        }
     }
 
     private bool IsPromised(Shortfall found)
@@ -196,11 +228,7 @@ internal sealed class HistoryAudit
 
     private GroupHistory HistoryOf(ChainListing listing, Func<StoredObject, bool> isUsable)
     {
-        var found = Inventory.Of(
-            [.. listing.Permanent.Where(isUsable)],
-            new Dictionary<TailName, IReadOnlyList<LogRun>>()
-        );
-        GroupHistory? permanent = found.Histories is [var only] ? only : null;
+        GroupHistory? permanent = HistoriesOf(listing.Permanent.Where(isUsable)) is [var only] ? only : null;
         IEnumerable<ArchivedSegment> tails = listing.Tails.Where(isUsable).SelectMany(_probes.PiecesOf);
         return new(
             _group.Id,
@@ -218,9 +246,15 @@ internal sealed class HistoryAudit
         if ((first, floor) != (_promised, _floor))
         {
             (_promised, _floor) = (first, floor);
-            _options.SavePromise?.Invoke(_group.Id, [$"{_group.Epoch.Value}", $"{first.Value}", $"{floor.Value}"]);
+            SavePromises();
         }
     }
+
+    private void SavePromises() =>
+        _options.SavePromise?.Invoke(
+            _group.Id,
+            [$"{_group.Epoch.Value}", $"{_promised.Value}", $"{_floor.Value}", .. _epochs.Save()]
+        );
 
     private sealed record Shortfall(LogIndex First, DateTimeOffset? Since, string Why);
 }

@@ -80,7 +80,10 @@ internal sealed class ObjectProbes(
             }
         }
 
-        foreach (string name in _all.Keys.Where(name => listing.IsFull && listing.Find(name) is null))
+        IEnumerable<string> unlisted = _all
+            .Keys.Where(name => listing.IsFull && listing.Find(name) is null)
+            .Except(listing.OfEarlierEpochs.Select(static each => each.Name), StringComparer.Ordinal);
+        foreach (string name in unlisted)
         {
             _all.Remove(name);
         }

@@ -63,6 +63,39 @@ public sealed partial class VerificationTests
             Assert.All(cluster.Members, static member => Assert.Null(member.History.Loss));
         });
 
+    [Theory]
+    [InlineData("deleted", true)]
+    [InlineData("deleted", false)]
+    [InlineData("zeroed", false)]
+    public void The_history_from_before_a_quorum_recovery_stays_promised(string damage, bool isLostBefore) =>
+        Play(async world =>
+        {
+            await using ArchivedCluster cluster = await StartWithFullChainAsync(world);
+            string oldest = NamesOf<BasePartName>(_store)[0];
+            if (isLostBefore)
+            {
+                ObjectDamages[damage](_store, oldest);
+            }
+
+            cluster.Epoch = cluster.Epoch.Next(1);
+            cluster.Lead(2);
+            cluster.Members.ToList().ForEach(member => member.Group.Start = cluster.Last);
+            await RestartAllAsync(world, cluster);
+            if (!isLostBefore)
+            {
+                Assert.Null(cluster[0].History.Loss);
+                ObjectDamages[damage](_store, oldest);
+                await world.DelayAsync(Seconds(60));
+            }
+
+            cluster[0].History.Accept(default);
+            await RestartAllAsync(world, cluster);
+            Assert.Equal([false, true, true], cluster.Members.Select(static each => each.History.Loss is not null));
+            cluster.Retention = Seconds(60);
+            await RestartAllAsync(world, cluster);
+            Assert.Null(cluster[1].History.Loss);
+        });
+
     private static async Task RestartAllAsync(WorldContext world, ArchivedCluster cluster, ArchiveKeys? keys = null)
     {
         for (int node = 0; node < 3; node++)
