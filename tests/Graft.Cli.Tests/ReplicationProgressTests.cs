@@ -41,6 +41,27 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
         Assert.Equal(isLagging ? [new NodeId(3)] : [], lagging);
     }
 
+    [Theory]
+    [InlineData(50, true)]
+    [InlineData(40, false)]
+    public async Task A_witness_lags_if_it_lacks_entries_that_the_other_voters_have(uint stored, bool isLagging)
+    {
+        MembersView view = View(50, 40);
+        MemberView witness = view.Members[2] with { Member = view.Members[2].Member with { IsWitness = true } };
+        view = view with { Members = [view.Members[0], view.Members[1] with { Match = new(stored) }, witness] };
+
+        List<NodeId>? lagging = await ReplicationProgress.FindLaggingAsync(
+            view,
+            view,
+            () => Task.FromResult<MembersView?>(view),
+            TimeProvider.System,
+            TimeSpan.Zero
+        );
+        GroupFacts inNode = new GroupProgress(view, view.Last, view.Last).ToFacts(default, [witness.Member]);
+
+        Assert.Equal((isLagging, isLagging), (lagging!.Contains(witness.Node), inNode.IsLagging(witness.Node)));
+    }
+
     [Fact]
     public async Task The_lag_is_unknown_if_the_leader_stops_responding()
     {

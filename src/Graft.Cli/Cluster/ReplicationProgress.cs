@@ -116,7 +116,8 @@ internal static class ReplicationProgress
         List<NodeId> lagging =
         [
             .. from member in voters.Members
-            where member.Member is { IsVoter: true, IsWitness: false } && voters.IsUp(member)
+            where member.Member.IsVoter && voters.IsUp(member)
+            where !member.Member.IsWitness || first.Find(member.Node) is { Member.IsVoter: true }
             where !first.HasCaughtUp(member.Node, first.Last)
             select member.Node,
         ];

@@ -166,7 +166,21 @@ public sealed record MembersView(
     /// <remarks>The index may be from an earlier leader, whose log was longer.</remarks>
     internal bool HasCaughtUp(NodeId node, LogIndex goal) =>
         node == Leader
-        || (Find(node) is { Member.IsVoter: true } member && IsUp(member) && (member.Lag == 0 || member.Match >= goal));
+        || (
+            Find(node) is { Member.IsVoter: true } member
+            && IsUp(member)
+            && (member.Lag == 0 || member.Match >= LimitFor(member, goal))
+        );
+
+    // A witness isn't sent an entry before the voters with data have stored it.
+    private LogIndex LimitFor(MemberView member, LogIndex goal) =>
+        member.Member.IsWitness
+            ? Members
+                .Where(each =>
+                    each.Member is { IsVoter: true, IsWitness: false } && (each.Node == Leader || each.IsReachable)
+                )
+                .Aggregate(goal, static (least, each) => LogIndex.Min(least, each.Match))
+            : goal;
 
     /// <summary>Counts the ready voters beyond a quorum. The result is negative if writes can't be committed.</summary>
     internal int CountSpareVoters(Func<NodeId, bool> isReady) =>

@@ -24,7 +24,7 @@ internal static class HealthObserver
             Lagging =
             [
                 .. from member in view?.Members ?? []
-                where member.Member is { IsVoter: true, IsWitness: false }
+                where member.Member.IsVoter
                 where first is not null && !view!.HasCaughtUp(member.Node, first.Last)
                 select member.Node,
             ],

@@ -18,7 +18,7 @@ internal sealed record GroupProgress(MembersView View, LogIndex Overdue, LogInde
     internal GroupFacts ToFacts(GroupId group, Member[] voters) =>
         new(group, View)
         {
-            Lagging = [.. from voter in voters where !voter.IsWitness && IsLagging(voter.Id) select voter.Id],
+            Lagging = [.. from voter in voters where IsLagging(voter.Id) select voter.Id],
             Unverified = [.. from voter in voters where !IsLagging(voter.Id) && !IsUpToDate(voter.Id) select voter.Id],
         };
 
@@ -34,8 +34,5 @@ internal sealed record GroupProgress(MembersView View, LogIndex Overdue, LogInde
         };
 
     /// <summary>Returns whether a node is known to be a voter that keeps up with the leader.</summary>
-    internal bool IsUpToDate(NodeId node) =>
-        View.Find(node) is { Member.IsWitness: true } witness
-            ? View.IsUp(witness)
-            : !IsLagging(node) && View.HasCaughtUp(node, Recent);
+    internal bool IsUpToDate(NodeId node) => !IsLagging(node) && View.HasCaughtUp(node, Recent);
 }
