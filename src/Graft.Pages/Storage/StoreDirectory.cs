@@ -29,7 +29,7 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
     {
         // On overlayfs, opening for writing can change the inode (Linux's overlayfs.rst, "Inode properties").
         IDiskFile file = disk.Open(PathOf(name), DiskAccess.ReadWrite);
-        Track(name);
+        Track(name, file);
         return file;
     }
 
@@ -38,7 +38,7 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
     {
         IDiskFile? file = null;
         Retry(() => file = disk.Open(PathOf(name), DiskAccess.Create));
-        Track(name);
+        Track(name, file);
         return file!;
     }
 
@@ -99,11 +99,11 @@ internal sealed class StoreDirectory(IDisk disk, string path, Func<bool>? onDisk
         }
     }
 
-    private void Track(string name)
+    private void Track(string name, IDiskFile? open = null)
     {
         if (name == StoreNames.Control || StoreNames.IsData(name))
         {
-            disk.Tracking()?.Add(PathOf(name), FileUse.State);
+            disk.Tracking()?.Add(PathOf(name), FileUse.State, open);
         }
     }
 }

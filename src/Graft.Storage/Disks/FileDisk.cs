@@ -222,7 +222,7 @@ public sealed class FileDisk : IDisk
             throw;
         }
 
-        Tracked.Add(file, FileUse.Lock);
+        Tracked.Add(file, FileUse.Lock, content);
 
         // The file is not deleted on release. Otherwise one process could lock the unlinked file while another created
         // and locked a new one.

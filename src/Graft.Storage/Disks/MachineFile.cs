@@ -35,6 +35,19 @@ internal sealed unsafe class MachineFile : IDiskFile
         }
     }
 
+    /// <summary>Identifies the file. Returns null if it is closed, or if the system can't. Thread-safe.</summary>
+    internal InodeStatus? Identify()
+    {
+        try
+        {
+            return _calls.Identify(_handle);
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     // Continue after a short read. Treating a short read as end of file truncates valid data (redis-raft da13b80,
     // dqlite f9802d0e).
     public int Read(Span<byte> buffer, long offset)

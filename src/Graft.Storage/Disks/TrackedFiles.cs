@@ -7,7 +7,7 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
     private readonly SortedDictionary<string, TrackedFile> _files = new(StringComparer.Ordinal);
 
     /// <summary>Starts tracking the file that is now at a path. Returns null if there is none.</summary>
-    internal TrackedFile? Add(string path, FileUse use)
+    internal TrackedFile? Add(string path, FileUse use, IDiskFile? open = null)
     {
         string fullPath = resolve(path);
         lock (_gate)
@@ -18,7 +18,7 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
             }
 
             Remove(path);
-            return _files[path] = new TrackedFile(calls, path, fullPath, use, status);
+            return _files[path] = new TrackedFile(calls, path, fullPath, use, status) { Handle = open as MachineFile };
         }
     }
 
@@ -51,8 +51,54 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
         }
     }
 
+    /// <summary>Returns why the owner couldn't reopen its files or create more beside them, or null.</summary>
+    /// <param name="others">Directories to check although they may contain no tracked file.</param>
+    /// <param name="mayBeFull">Whether to ignore a lack of space, because the caller knows of it.</param>
+    internal string? FindObstacle(IEnumerable<string> others, bool mayBeFull)
+    {
+        TrackedFile[] files;
+        lock (_gate)
+        {
+            files = [.. _files.Values];
+        }
+
+        string[] directories =
+        [
+            .. files
+                .Select(static file => file.Path[..Math.Max(0, file.Path.LastIndexOf('/'))])
+                .Union(others, StringComparer.Ordinal),
+        ];
+        return directories
+            .Select(path => FindDenial(resolve(path), SystemOpen.Directory))
+            .Concat(
+                from file in files
+                select FindDenial(
+                    resolve(file.Path),
+                    file.Use == FileUse.Snapshot ? SystemOpen.Read : SystemOpen.ReadWrite
+                )
+            )
+            .Concat(
+                // A node may have thousands of groups, whose directories share their parent's file system.
+                from path in directories
+                where !mayBeFull && !path.Contains('/', StringComparison.Ordinal)
+                select FindShortage(resolve(path))
+            )
+            .FirstOrDefault(static obstacle => obstacle is not null);
+    }
+
     /// <summary>Describes the first change to a file of one kind, or returns null.</summary>
     /// <inheritdoc cref="TrackedFile.FindChange" path="/exception"/>
     internal string? FindChange(FileUse use) =>
         List(use).Select(static file => file.FindChange()).FirstOrDefault(static change => change is not null);
+
+    private string? FindDenial(string path, SystemOpen how) =>
+        calls.CheckAccess(path, how) is { Failed: true } result && calls.Classify(result.Error) == DiskError.Denied
+            ? $"Can't use {path}: {calls.Describe(result.Error)}"
+            : null;
+
+    // Other errors mean that the file system has no unnamed files (open(2)), or that the directory doesn't exist yet.
+    private string? FindShortage(string directory) =>
+        calls.CreateUnnamed(directory) is { Failed: true } result && calls.Classify(result.Error) == DiskError.NoSpace
+            ? $"Can't create a file in {directory}: {calls.Describe(result.Error)}"
+            : null;
 }

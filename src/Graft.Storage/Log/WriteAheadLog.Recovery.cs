@@ -171,7 +171,8 @@ public sealed partial class WriteAheadLog
     {
         foreach ((ulong number, string path, IDiskFile file) in recovery.Needed)
         {
-            _files.Add(path);
+            long used = number == recovery.Needed[^1].Number ? recovery.Scan.Position : file.Length;
+            _files.Add(path, file, recovery.HasBadSectors(number) ? 0 : used);
             _segments.Add(
                 number,
                 new Segment(number, path, file, file.Length)

@@ -140,7 +140,7 @@ public sealed partial class WriteAheadLog
         Segment? before = _active;
         _active = new Segment(number, path, file, _options.SegmentBytes);
         _segments.Add(number, _active);
-        _files.Add(path);
+        _files.Add(path, file, SegmentHeader.Size);
         _position = SegmentHeader.Size;
         _direct.Open((_disk as FileDisk)?.TryOpenDirect(path), _position);
         _hasAllRows = true;

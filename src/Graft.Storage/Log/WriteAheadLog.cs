@@ -172,6 +172,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <inheritdoc cref="LogFileCheck.FindLoss"/>
     internal StorageFailedException? FindLoss() => _files.FindLoss(_identity!);
 
+    /// <inheritdoc cref="LogFileCheck.FindDamage"/>
+    internal string? FindDamage() => _files.FindDamage();
+
     private void CloseFiles()
     {
         _disk.Tracking()?.Clear();

@@ -87,7 +87,12 @@ public sealed partial class SnapshotStore
             )
         )
         {
-            if (files.Last().FindChange() is { } change && SnapshotPaths.TryParseGroup(files.Key, out GroupId group))
+            TrackedFile newest = files.Last();
+            if (
+                SnapshotPaths.TryParseGroup(files.Key, out GroupId group)
+                && SnapshotPaths.TryParseSnapshot(newest.Path.Split('/')[^1], out EntryId last)
+                && newest.FindDamage(() => IsValid(group, last)) is { } change
+            )
             {
                 lost.Add((group, change));
                 lock (_lock)
@@ -99,6 +104,9 @@ public sealed partial class SnapshotStore
         }
 
         return lost;
+
+        bool IsValid(GroupId group, EntryId last) =>
+            TryVerify(group, last, out SnapshotVerdict? verdict, out _) && verdict.Validity == SnapshotValidity.Valid;
     }
 
     /// <summary>Deletes all but the newest valid snapshots, and any partial transfers that they supersede.</summary>

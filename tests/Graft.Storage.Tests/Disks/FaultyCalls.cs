@@ -25,6 +25,9 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
     /// <summary>The maximum number of bytes that one read or write transfers.</summary>
     internal int BytesAtOnce { get; set; } = int.MaxValue;
 
+    /// <summary>Is added to each inode number. Null imitates a system that reports none.</summary>
+    internal long? InodeOffset { get; set; } = 1;
+
     internal bool FlushesAreSwallowed { get; set; }
 
     internal bool WritesTakeNothing { get; set; }
@@ -110,6 +113,32 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
         _calls.OpenUnflushable(file, out handle);
 
     public SystemResult Exists(string path) => Fault(nameof(Exists)) ?? _calls.Exists(path);
+
+    public SystemResult Identify(string path, bool withTime, out InodeStatus status)
+    {
+        _ = _calls.Identify(path, withTime, out status);
+        status = InodeOffset is { } offset
+            ? status with
+            {
+                Inode = status.Inode + offset,
+            }
+            : InodeStatus.WithoutInode(path);
+        return Exists(path);
+    }
+
+    public InodeStatus? Identify(SafeFileHandle handle) =>
+        _calls.Identify(handle) is { } status && InodeOffset is { } offset
+            ? status with
+            {
+                Inode = status.Inode + offset,
+            }
+            : null;
+
+    public SystemResult CheckAccess(string path, SystemOpen how) =>
+        Fault(nameof(CheckAccess)) ?? _calls.CheckAccess(path, how);
+
+    public SystemResult CreateUnnamed(string directory) =>
+        Fault(nameof(CreateUnnamed)) ?? _calls.CreateUnnamed(directory);
 
     public SystemResult Rename(string path, string newPath) => Fault(nameof(Rename)) ?? _calls.Rename(path, newPath);
 

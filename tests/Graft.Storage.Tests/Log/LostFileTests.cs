@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage.Tests.Disks;
 
 namespace Graft.Storage.Tests;
 
@@ -6,22 +7,15 @@ namespace Graft.Storage.Tests;
 public sealed class LostFileTests : IDisposable
 {
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("graft-lost-");
-    private readonly WriteAheadLog _log;
+    private readonly FaultyCalls _calls = new();
+    private readonly FileDisk _disk;
+    private WriteAheadLog _log;
     private ulong _last;
 
     public LostFileTests()
     {
-        _log = WriteAheadLog.Open(
-            new FileDisk(Data),
-            new LogOptions
-            {
-                Cluster = new(1),
-                Node = new(1),
-                Holder = "test",
-                Salt = 1,
-                SegmentBytes = 1 << 20,
-            }
-        );
+        _disk = new FileDisk(Data, _calls);
+        _log = Open();
         while (Segments.Length < 2)
         {
             Append(100_000);
@@ -68,6 +62,7 @@ public sealed class LostFileTests : IDisposable
 
     [Theory(Skip = "Requires statx.", SkipUnless = nameof(IsLinux))]
     [InlineData("older segment deleted")]
+    [InlineData("older segment overwritten")]
     [InlineData("identity deleted")]
     [InlineData("identity overwritten")]
     [InlineData("active segment overwritten with an older copy")]
@@ -80,6 +75,7 @@ public sealed class LostFileTests : IDisposable
         Action fault = loss switch
         {
             "older segment deleted" => () => File.Delete(Segments[0]),
+            "older segment overwritten" => () => File.WriteAllBytes(Segments[0], older),
             "identity deleted" => () => File.Delete(Path.Join(Data, "identity")),
             "identity overwritten" => () => File.WriteAllBytes(Path.Join(Data, "identity"), new byte[8192]),
             _ => () => File.WriteAllBytes(Segments[^1], older),
@@ -96,13 +92,107 @@ public sealed class LostFileTests : IDisposable
     {
         ReplaceWithCopy(Path.Join(Data, "identity"));
         File.SetLastWriteTimeUtc(Segments[^1], DateTime.UnixEpoch);
+        _calls.InodeOffset++;
         Directory.Move(Data, $"{Data}.new");
         Directory.CreateSymbolicLink(Data, $"{Data}.new");
 
         Append();
 
         Assert.Null(_log.FindLoss());
+        Assert.Null(_log.FindDamage());
     }
+
+    [Fact]
+    public void Without_inode_numbers_no_write_is_acknowledged_after_the_active_segment_was_replaced()
+    {
+        _log.Close();
+        _calls.InodeOffset = null;
+        _log = Open();
+        Append();
+
+        ReplaceWithCopy(Segments[^1]);
+
+        Assert.Throws<StorageFailedException>(() => Append());
+    }
+
+    [Theory]
+    [InlineData(0, 900_000, false)]
+    [InlineData(0, 900_000, true)]
+    [InlineData(1, 0, false)]
+    [InlineData(1, 50_000, false)]
+    [InlineData(1, 50_000, true)]
+    public void A_changed_byte_is_reported_until_it_is_put_back(int segment, int offset, bool isReopened)
+    {
+        if (isReopened)
+        {
+            _log.Close();
+            _log = Open();
+        }
+
+        Assert.Null(_log.FindDamage());
+        Append();
+
+        Flip(Segments[segment], offset);
+
+        Assert.NotNull(_log.FindDamage());
+        Assert.NotNull(_log.FindDamage());
+        Flip(Segments[segment], offset);
+        Assert.Null(_log.FindDamage());
+    }
+
+    [Fact]
+    public void A_snapshot_is_lost_if_its_content_changes_but_not_if_its_metadata_does()
+    {
+        var store = SnapshotStore.Open(_disk, new ClusterId(1), []);
+        using (SnapshotWriter writer = store.Create(new(1), new(EntryId.Of(1, 1), Membership.Of(1), new(1))))
+        {
+            writer.Write(new byte[1000]);
+            writer.Complete();
+        }
+
+        string path = Directory.GetFiles(Path.Join(Data, "snapshots"), "*", SearchOption.AllDirectories).Single();
+
+        ReplaceWithCopy(path);
+        Assert.Empty(store.FindLost());
+        Flip(path, 500);
+        Assert.Single(store.FindLost());
+    }
+
+    [Theory(Skip = "Uses Linux's error numbers.", SkipUnless = nameof(IsLinux))]
+    [InlineData(nameof(FaultyCalls.CheckAccess), FaultyCalls.EACCES, true)]
+    [InlineData(nameof(FaultyCalls.CheckAccess), FaultyCalls.EROFS, true)]
+    [InlineData(nameof(FaultyCalls.CreateUnnamed), FaultyCalls.ENOSPC, true)]
+    [InlineData(nameof(FaultyCalls.CreateUnnamed), FaultyCalls.EINVAL, false)]
+    public void A_directory_that_takes_no_new_file_is_an_obstacle(string call, int error, bool isObstacle)
+    {
+        Assert.Null(_disk.Tracked.FindObstacle(["missing"], mayBeFull: false));
+
+        _calls.Fail(call, error);
+
+        Assert.Equal(isObstacle, _disk.Tracked.FindObstacle([], mayBeFull: false) is not null);
+    }
+
+    // The file system's clock may not have ticked since the last write.
+    private static void Flip(string path, int offset)
+    {
+        byte[] bytes = File.ReadAllBytes(path);
+        bytes[offset] ^= 1;
+        File.WriteAllBytes(path, bytes);
+        File.SetLastWriteTimeUtc(path, DateTime.UnixEpoch);
+    }
+
+    private WriteAheadLog Open() =>
+        WriteAheadLog.Open(
+            _disk,
+            new LogOptions
+            {
+                Cluster = new(1),
+                Node = new(1),
+                Holder = "test",
+                Salt = 1,
+                SegmentBytes = 1 << 20,
+            }
+        );
 
     private static void ReplaceWithCopy(string path)
     {

@@ -62,12 +62,22 @@ internal unsafe interface ISystemCalls
 
     SystemResult Exists(string path);
 
-    /// <summary>Identifies the file at a path. By default, only checks that there is one.</summary>
+    /// <summary>Identifies the file at a path.</summary>
     SystemResult Identify(string path, bool withTime, out InodeStatus status)
     {
-        status = default;
+        status = InodeStatus.WithoutInode(path);
         return Exists(path);
     }
+
+    /// <summary>Identifies an open file, or returns null if the system can't.</summary>
+    InodeStatus? Identify(SafeFileHandle handle) => null;
+
+    /// <summary>Checks the permissions for a use of a path. By default, only checks that the path exists.</summary>
+    /// <remarks>Doesn't open the file, because closing it would release the process's POSIX locks (fcntl(2)).</remarks>
+    SystemResult CheckAccess(string path, SystemOpen how) => Exists(path);
+
+    /// <summary>Creates and discards a file that has no name. Does nothing if the system can't.</summary>
+    SystemResult CreateUnnamed(string directory) => default;
 
     SystemResult Rename(string path, string newPath);
 

@@ -7,6 +7,8 @@ internal sealed unsafe class LinuxCalls : UnixCalls
 {
     private const uint SYNC_FILE_RANGE_WRITE = 2;
     private const int AT_FDCWD = -100;
+    private const int AT_EMPTY_PATH = 0x1000;
+    private const int O_TMPFILE = 0x40_0000;
     private const uint STATX_MTIME = 0x40;
     private const uint STATX_INO = 0x100;
     private const uint STATX_SIZE = 0x200;
@@ -82,6 +84,26 @@ internal sealed unsafe class LinuxCalls : UnixCalls
         long modified = withTime ? unchecked((fields[14] * 1_000_000_000) + *(uint*)(fields + 15)) : 0;
         status = result.Failed ? default : new InodeStatus(fields[17], fields[4], fields[5], modified);
         return result;
+    }
+
+    public override InodeStatus? Identify(SafeFileHandle handle)
+    {
+        long* fields = stackalloc long[32];
+        return HasStatx && LibC.DescribeOpen(handle, "", AT_EMPTY_PATH, STATX_INO, fields) == 0
+            ? new InodeStatus(fields[17], fields[4], 0, 0)
+            : null;
+    }
+
+    // The flag must be combined with O_DIRECTORY (asm-generic/fcntl.h).
+    public override SystemResult CreateUnnamed(string directory)
+    {
+        SystemResult opened = Result(Open(directory, O_TMPFILE | DirectoryFlag | O_RDWR | CloseOnExecFlag));
+        if (!opened.Failed)
+        {
+            new SafeFileHandle(checked((nint)opened.Value), ownsHandle: true).Dispose();
+        }
+
+        return opened;
     }
 
     // With only this flag, the call neither waits nor consumes errors, so the later fsync still reports them

@@ -31,6 +31,9 @@ internal abstract unsafe class UnixCalls : ISystemCalls
     private const int LOCK_NB = 4;
     private const int LOCK_UN = 8;
     private const int F_OK = 0;
+    private const int X_OK = 1;
+    private const int W_OK = 2;
+    private const int R_OK = 4;
 
     /// <summary>IOV_MAX on both systems.</summary>
     public int PiecesMax => 1024;
@@ -98,9 +101,18 @@ internal abstract unsafe class UnixCalls : ISystemCalls
 
     public virtual SystemResult Identify(string path, bool withTime, out InodeStatus status)
     {
-        status = default;
+        status = InodeStatus.WithoutInode(path);
         return Exists(path);
     }
+
+    public virtual InodeStatus? Identify(SafeFileHandle handle) => null;
+
+    public SystemResult CheckAccess(string path, SystemOpen how) =>
+        Result(
+            LibC.Access(path, R_OK | (how == SystemOpen.Read ? 0 : W_OK) | (how == SystemOpen.Directory ? X_OK : 0))
+        );
+
+    public virtual SystemResult CreateUnnamed(string directory) => default;
 
     public SystemResult Rename(string path, string newPath) => Result(LibC.Rename(path, newPath));
 
