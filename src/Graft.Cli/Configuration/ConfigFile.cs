@@ -22,12 +22,23 @@ internal sealed class ConfigFile
 
     private ConfigFile(string name) => _name = name;
 
+    /// <summary>Whether the file can be read only once.</summary>
+    internal bool IsPipe { get; private set; }
+
     internal Dictionary<string, FoundSetting> Values { get; } = new(StringComparer.Ordinal);
 
     internal Dictionary<string, Dictionary<string, FoundSetting>> Contexts { get; } = new(StringComparer.Ordinal);
 
     /// <exception cref="FailureException">The file can't be read, or is invalid.</exception>
-    internal static ConfigFile Read(string path, string name) => Parse(ReadText(path, name), name);
+    internal static ConfigFile Read(string path, string name)
+    {
+        string text = ReadText(path, name);
+        ConfigFile file = Parse(text, name);
+        FileSystemInfo source = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)
+            ?? new FileInfo(path);
+        file.IsPipe = text.Length > 0 && source is not FileInfo { Exists: true, Length: > 0 };
+        return file;
+    }
 
     /// <exception cref="FailureException">The file can't be read.</exception>
     internal static string ReadText(string path, string name)

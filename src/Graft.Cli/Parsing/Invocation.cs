@@ -160,6 +160,10 @@ internal sealed class Invocation
             ? length
             : throw Failure.Usage($"{source}: expected a duration such as 500ms, 5s or 1m, found '{text}'");
 
+    /// <summary>Returns the same command with the present contents of the configuration files.</summary>
+    /// <exception cref="FailureException">A file is invalid.</exception>
+    internal Invocation Reload() => new(Typed, _globals, _machine);
+
     /// <summary>Creates the transport for calls to the nodes.</summary>
     internal INetwork CreateNetwork() =>
         Terminal.Simulated?.Seams.Network ?? new SocketNetwork(new SocketNetworkOptions { Tls = TlsForCalls });

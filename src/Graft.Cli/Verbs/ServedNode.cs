@@ -53,6 +53,9 @@ internal static class ServedNode
     {
         (ServerOptions start, ProgramMachine? program) = read;
         string data = start.DataDirectory!;
+        start.MemoryBytes = ProcessMemory.Limit(start.MemoryBytes);
+        var check = new NextStartCheck(run, read);
+        start.ConfigureNode += node => node.HostFacts = check;
         using var loggers = new LineLoggerFactory(run.Terminal.Error, run.Terminal.Time, read.Level, json);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         if (read.IsTied)

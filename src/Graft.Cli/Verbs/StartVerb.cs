@@ -285,7 +285,7 @@ internal static class StartVerb
         server.Archive = ReadArchive(run);
         server.ArchiveKeyFile = run.Text(ArchiveKey, SettingCatalog.ArchiveKey);
         server.ConsoleMode = ReadPage(run);
-        server.MemoryBytes = ProcessMemory.Limit(MemoryFlag.Read(run));
+        server.MemoryBytes = MemoryFlag.Read(run);
         server.StopDelay = ReadDelay(run);
         if (ReadKeys(run) is { } keys)
         {

@@ -30,7 +30,7 @@ internal sealed class MembersService(NodeAccess nodes, TimeProvider time) : V1.M
         if (!request.DryRun)
         {
             MembersChanged changed = await AuditAsync(context, AuditEvent.Describe(group.Id, change), async () =>
-                await group.Roster.ChangeAsync(change, left, context.CancellationToken)
+                await group.Roster.ChangeWithoutAuditAsync(change, left, context.CancellationToken)
             );
             return new V1.ChangeResponse { Version = changed.Index.Value };
         }

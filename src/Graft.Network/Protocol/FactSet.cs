@@ -38,6 +38,8 @@ internal sealed record FactSet
             ? this
             : new FactSet { Packed = $"{Packed}\0{field.Replace('\0', ' ')}" };
 
+    internal FactSet With(FactSet later) => new() { Packed = Packed + later.Packed };
+
     internal byte[] Encode()
     {
         string[] facts = Packed.Split('\0', StringSplitOptions.RemoveEmptyEntries);

@@ -33,6 +33,10 @@ public sealed class Roster
     public Roster(Func<ushort, byte[], TimeSpan, CancellationToken, ValueTask<WriteResult>> ask, TimeProvider time) =>
         (_callLeader, _time) = (ask, time);
 
+    /// <summary>Runs and logs a change that the application has requested.</summary>
+    internal Func<MembersRequest, Func<Task<MembersChanged>>, Task<MembersChanged>> Audit { private get; init; } =
+        static (_, change) => change();
+
     /// <summary>
     /// Gets the leader's view of the members: each one's role, address, replication lag and time since last contact.
     /// </summary>
@@ -123,6 +127,16 @@ public sealed class Roster
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
+        return await Audit(request, () => ChangeWithoutAuditAsync(request, timeout, cancellation));
+    }
+
+    /// <summary>Like <see cref="ChangeAsync"/>, for Graft's own changes and those that the caller audits.</summary>
+    internal async Task<MembersChanged> ChangeWithoutAuditAsync(
+        MembersRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
         WriteResult changed = await _callLeader(CallMethod.ChangeMembers, request.Encode(), timeout, cancellation);
         ImmutableArray<NodeId>.Builder notified = ImmutableArray.CreateBuilder<NodeId>();
         for (ReadOnlyMemory<byte> rest = changed.Answer; rest.Length >= sizeof(ulong); rest = rest[sizeof(ulong)..])

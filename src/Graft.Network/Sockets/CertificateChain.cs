@@ -44,6 +44,13 @@ internal sealed class CertificateChain
             return;
         }
 
+        // An unused intermediate may be cross-signed by an authority that only the peers know.
+        X509Certificate2[] path = [.. chain.ChainElements.Select(static each => each.Certificate)];
+        if (_rejection is null && policy.CustomTrustStore.Count > 0 && !own.IntermediateCertificates.Except(path).Any())
+        {
+            Trust = new PeerTrust(path.Select(KeyIdOf), policy.CustomTrustStore.Select(KeyIdOf));
+        }
+
         foreach (X509Certificate2 issuer in chain.ChainElements.Skip(1).Select(static each => each.Certificate))
         {
             // An authority that was reissued with the same name and key takes over when the old one expires.
@@ -56,6 +63,9 @@ internal sealed class CertificateChain
             Expires = end < Expires ? end : Expires;
         }
     }
+
+    /// <inheritdoc cref="ICertificateSource.Trust"/>
+    internal PeerTrust? Trust { get; }
 
     /// <summary>When the first certificate in the chain expires.</summary>
     internal DateTimeOffset Expires { get; }
@@ -71,6 +81,9 @@ internal sealed class CertificateChain
             ? $"fails validation with the trusted authorities ({_rejection})"
         : this != earlier && earlier.Matches(host) && !Matches(host) ? $"is no longer valid for {host}"
         : null;
+
+    private static string KeyIdOf(X509Certificate2 certificate) =>
+        Convert.ToHexStringLower(SHA256.HashData(certificate.GetPublicKey()).AsSpan(0, 4));
 
     private bool Matches(string host)
     {

@@ -27,6 +27,9 @@ internal sealed class CertificateFiles
     internal CertificateFiles(TlsOptions options, Action<NetworkEvent>? happened) =>
         (_options, _happened) = (options, happened);
 
+    /// <inheritdoc cref="ICertificateSource.Trust"/>
+    internal PeerTrust? Trust => _options.AllowsPlain ? null : Volatile.Read(ref _chain)?.Value.Trust;
+
     /// <returns>An object that unsubscribes when disposed.</returns>
     internal IDisposable Watch(Action<NetworkEvent> watcher)
     {

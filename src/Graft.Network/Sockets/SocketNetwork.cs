@@ -222,6 +222,9 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
 
     bool ICertificateSource.AllowsPlain => _options.Tls is { AllowsPlain: true };
 
+    PeerTrust? ICertificateSource.Trust =>
+        _certificates is null ? new([PeerTrust.Nothing], [PeerTrust.Nothing]) : _certificates.Trust;
+
     string? ICertificateSource.FindCertificateProblem(string host, DateTimeOffset now) =>
         _certificates?.FindProblem(host, now);
 

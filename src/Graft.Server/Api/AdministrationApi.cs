@@ -192,7 +192,7 @@ internal sealed class AdministrationApi(
         exchange.AuditAction = $"remove member {node}";
         try
         {
-            await cluster.Group.Roster.ChangeAsync(
+            await cluster.Group.Roster.ChangeWithoutAuditAsync(
                 new MembersRequest(MembershipChange.None.Remove(node)),
                 exchange.Timeout,
                 exchange.Aborted

@@ -57,7 +57,11 @@ internal sealed class MembersApi(ClusterView cluster)
         }
 
         exchange.AuditAction = AuditEvent.Describe(cluster.Group.Id, request);
-        MembersChanged changed = await cluster.Group.Roster.ChangeAsync(request, exchange.Timeout, exchange.Aborted);
+        MembersChanged changed = await cluster.Group.Roster.ChangeWithoutAuditAsync(
+            request,
+            exchange.Timeout,
+            exchange.Aborted
+        );
         await exchange.RespondJsonAsync(json =>
             JsonTree.Write(json, new JsonObject { ["members_index"] = changed.Index.Value })
         );

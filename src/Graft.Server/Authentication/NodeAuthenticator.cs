@@ -27,7 +27,8 @@ internal sealed class NodeAuthenticator(
     internal static readonly AccountRights All = AccountRights.None with { IsAdministrator = true };
 
     private readonly byte[] _ownKey = RandomNumberGenerator.GetBytes(32);
-    private readonly TokenUsage _tokens = new();
+
+    internal TokenUsage Tokens { private get; init; } = new();
 
     internal LoginThrottle Throttle { get; } = new(time) { Slowed = warn };
 
@@ -91,13 +92,15 @@ internal sealed class NodeAuthenticator(
     public NodeVitals AddFacts(NodeVitals vitals)
     {
         vitals = CredentialFileRules.SecretProblem.Set(vitals, secrets?.FindProblem());
+        vitals = CredentialFileRules.SecretTrust.Set(vitals, SecretFile.TrustOf(secrets).ToString());
         vitals = AccessRules.Authentication.Set(
             vitals,
             secrets is null ? AccessRules.NoSecret
                 : secrets.AllowsAnonymous ? AccessRules.Optional
                 : AccessRules.Required
         );
-        AccountToken? token = _tokens.FindFirstToExpire(accounts(), time.GetUtcNow());
+        AccountToken? token = Tokens.FindFirstToExpire(accounts(), time.GetUtcNow());
+        Tokens.Save();
         return AccessRules.TokenExpires.Set(AccessRules.TokenId.Set(vitals, token?.Id), token?.Expires);
     }
 
@@ -309,7 +312,7 @@ internal sealed class NodeAuthenticator(
         Verifier? found = Lookup(kind, name);
         if (found is null && kind == LoginKind.Token && accounts().Tokens.GetValueOrDefault(name) is { } expired)
         {
-            _tokens.Record(expired, time.GetUtcNow());
+            Tokens.Record(expired, time.GetUtcNow());
         }
 
         return found;
@@ -352,7 +355,7 @@ internal sealed class NodeAuthenticator(
         if (login.Kind == LoginKind.Token && list.Tokens.GetValueOrDefault(login.Name) is { } token)
         {
             name = token.User;
-            _tokens.Record(token, time.GetUtcNow());
+            Tokens.Record(token, time.GetUtcNow());
         }
 
         return login.Kind == LoginKind.Secret ? new Caller("the operator", All, login, provedBy)

@@ -69,6 +69,12 @@ internal sealed class SecretFile
     /// <summary>The keys for session tickets. The first one signs, and all are accepted.</summary>
     internal IReadOnlyList<byte[]> PageKeys => Read().PageKeys;
 
+    /// <summary>Describes a node's secrets by the IDs that handshakes also send.</summary>
+    internal static PeerTrust TrustOf(SecretFile? file) =>
+        file?.Read() is { } content
+            ? new([content.Own.Name], content.LetsAnybodyIn ? [PeerTrust.Anything] : content.Accepted.Keys)
+            : new([PeerTrust.Nothing], [PeerTrust.Anything]);
+
     /// <summary>Returns the verifier of the secret with this id, or null if there is none.</summary>
     internal Verifier? Find(string id) => Read().Accepted.GetValueOrDefault(id);
 

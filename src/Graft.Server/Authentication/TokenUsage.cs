@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>Records which tokens clients have used at this node since it started. Thread-safe.</summary>
+/// <summary>Records which tokens clients have used at this node. Thread-safe.</summary>
 internal sealed class TokenUsage
 {
     // Long enough for a weekly job.
@@ -11,6 +12,61 @@ internal sealed class TokenUsage
     private static readonly TimeSpan RejectedWithin = TimeSpan.FromHours(1);
 
     private readonly ConcurrentDictionary<string, Use> _uses = new(StringComparer.Ordinal);
+    private readonly Lock _saving = new();
+    private readonly string? _path;
+    private string[] _saved = [];
+
+    /// <param name="directory">The data directory, or null to keep the record in memory only.</param>
+    internal TokenUsage(string? directory = null)
+    {
+        _path = directory is null ? null : Path.Join(directory, "token-use");
+        try
+        {
+            _saved = File.Exists(_path) ? File.ReadAllLines(_path) : [];
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // Each token is recorded again at its next use.
+        }
+
+        foreach (string line in _saved)
+        {
+            if (
+                line.Split(' ') is [var id, var text]
+                && long.TryParse(text, CultureInfo.InvariantCulture, out long ticks)
+                && ticks >= 0
+            )
+            {
+                _uses[id] = new Use(ticks);
+            }
+        }
+    }
+
+    /// <summary>Stores the times for the next start. They are rounded to hours, so the file rarely changes.</summary>
+    internal void Save()
+    {
+        lock (_saving)
+        {
+            string[] lines =
+            [
+                .. from each in _uses
+                let hour = each.Value.Last / TimeSpan.TicksPerHour
+                select string.Create(CultureInfo.InvariantCulture, $"{each.Key} {hour * TimeSpan.TicksPerHour}"),
+            ];
+            try
+            {
+                if (_path is not null && !lines.SequenceEqual(_saved, StringComparer.Ordinal))
+                {
+                    File.WriteAllLines(_path, lines);
+                    _saved = lines;
+                }
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            {
+                // The next call tries again.
+            }
+        }
+    }
 
     /// <summary>Records a successful use of a token, or an attempt to use an expired one.</summary>
     internal void Record(AccountToken token, DateTimeOffset now) =>
@@ -23,12 +79,18 @@ internal sealed class TokenUsage
         foreach ((string id, Use use) in _uses)
         {
             long idle = now.UtcTicks - use.Last;
-            if (accounts.Tokens.GetValueOrDefault(id) is not { } token || idle > UsedWithin.Ticks)
+
+            // A token that the accounts lack is kept, because a starting node may not have loaded them yet.
+            if (idle > UsedWithin.Ticks)
             {
                 _uses.TryRemove(id, out _);
             }
             else if (
-                !(token.Expires <= now) || (use.Last >= token.Expires!.Value.UtcTicks && idle < RejectedWithin.Ticks)
+                accounts.Tokens.GetValueOrDefault(id) is { } token
+                && (
+                    !(token.Expires <= now)
+                    || (use.Last >= token.Expires!.Value.UtcTicks && idle < RejectedWithin.Ticks)
+                )
             )
             {
                 used.Add(token);

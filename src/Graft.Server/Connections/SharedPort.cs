@@ -46,6 +46,8 @@ internal sealed class SharedPort : INetwork, ICertificateSource
 
     public bool AllowsPlain => ((ICertificateSource)_sockets).AllowsPlain;
 
+    public PeerTrust? Trust => ((ICertificateSource)_sockets).Trust;
+
     public string? FindCertificateProblem(string host, DateTimeOffset now) =>
         ((ICertificateSource)_sockets).FindCertificateProblem(host, now);
 

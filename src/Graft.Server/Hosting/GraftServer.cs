@@ -139,8 +139,8 @@ public sealed partial class GraftServer : IAsyncDisposable
             );
         }
 
-        var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true });
-        var accounts = new AccountMonitor(machine, TimeProvider.System);
+        var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true, Time = parts.Time });
+        var accounts = new AccountMonitor(machine, parts.Time ?? TimeProvider.System);
         ApplicationRouter? router = parts.Application is { } application ? new(application) : null;
         SqliteDatabase? database = null;
         var seams = new ServerDependencies
@@ -220,7 +220,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             _ = sockets.ReadServerAuthentication();
         }
 
-        var port = new SharedPort(sockets, seams.ConnectionTime);
+        var port = new SharedPort(sockets, seams.Parts.Time ?? seams.ConnectionTime);
         var server = new GraftServer(options, port, await ResolveAsync(options.Listen, cancellation));
         try
         {
@@ -288,6 +288,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         var authenticator = new NodeAuthenticator(_secrets, seams.Accounts, TimeProvider.System, Warn)
         {
             SharesReaders = seams.SharesReaders,
+            Tokens = new TokenUsage(_options.DataDirectory),
             State = () => _hasNoCluster ? AccountState.NoCluster : seams.AccountState(),
             WaitForState = seams.WaitForAccounts,
             WithSender = seams.WithSender,
@@ -305,7 +306,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         {
             Disk = seams.Disk ?? new FileDisk(_options.DataDirectory!),
             MeasureDisk = seams.Parts.MeasureDisk,
-            Time = SuspendAwareTime.Instance,
+            Time = seams.Parts.Time ?? SuspendAwareTime.Instance,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Network = port,
             Guard = authenticator,

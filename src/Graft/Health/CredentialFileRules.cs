@@ -2,12 +2,17 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Whether each node's certificate, secret and archive keys would load from disk now.</summary>
+/// <summary>Whether each node's configuration, certificate, secret and archive keys would load now.</summary>
 internal static class CredentialFileRules
 {
     internal static readonly Fact CertificateProblem = new("certificate-problem");
     internal static readonly Fact SecretProblem = new("secret-problem");
     internal static readonly Fact ArchiveProblem = new("archive-settings-problem");
+    internal static readonly Fact ConfigurationProblem = new("configuration-problem");
+
+    // The PeerTrust with which the node would start.
+    internal static readonly Fact SecretTrust = new("secret-trust");
+    internal static readonly Fact CertificateTrust = new("certificate-trust");
 
     /// <summary>The path of a secret file that has changed by more than one step of a rotation.</summary>
     internal static readonly Fact ReplacedSecret = new("replaced-secret");
@@ -22,7 +27,7 @@ internal static class CredentialFileRules
     internal static readonly ConditionKind SecretFile = new(
         "secret-file",
         HealthQuestion.Restart,
-        "A node's secret file can't be loaded, or no longer matches the secret in use.",
+        "A node's secret file can't be loaded, or peers would reject its secret.",
         "Put the secret back, and [rotate it in steps](security.md#rotate-the-cluster-secret)."
     );
 
@@ -33,7 +38,17 @@ internal static class CredentialFileRules
         "Put the file back. Both the node's next start and a restore need it."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [CertificateFile, SecretFile, ArchiveKeyFile]);
+    internal static readonly ConditionKind Configuration = new(
+        "configuration",
+        HealthQuestion.Restart,
+        "A node's configuration file is invalid or names another data directory, or a program that it runs is gone.",
+        "Correct the problem before you restart the node. Add a newer release's settings only after the upgrade."
+    );
+
+    internal static readonly RuleSet Rules = new(
+        Evaluate,
+        [CertificateFile, SecretFile, ArchiveKeyFile, Configuration]
+    );
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts cluster)
     {
@@ -58,7 +73,44 @@ internal static class CredentialFileRules
             {
                 yield return Unusable(ArchiveKeyFile, member, "archive key file", key);
             }
+
+            if (SecretProblem.Text(vitals) is null && ConfigurationProblem.Text(vitals) is { } invalid)
+            {
+                yield return Unusable(Configuration, member, "configuration", invalid);
+            }
         }
+
+        // These concern no single member: open connections hide the problem until either node restarts.
+        if (FindRejection(cluster, SecretTrust, "cluster secret") is { } ofSecret)
+        {
+            yield return SecretFile.Failing(
+                ofSecret,
+                "each node's secret file must contain the first secret of every other node"
+            );
+        }
+
+        if (FindRejection(cluster, CertificateTrust, "TLS settings") is { } ofTls)
+        {
+            yield return CertificateFile.Failing(
+                ofTls,
+                "each node needs a certificate from an authority in every other node's CA file"
+            );
+        }
+    }
+
+    private static string? FindRejection(ClusterFacts cluster, Fact fact, string subject)
+    {
+        List<ClusterFacts.Report> reports = cluster.Reports;
+        List<PeerTrust?> trusts = reports.ConvertAll(report => PeerTrust.Parse(fact.Text(report.Vitals)));
+        for (int i = 0; i < trusts.Count; i++)
+        {
+            if (trusts[i] is { } own && trusts.FindIndex(peer => peer?.Accepts(own) == false) is >= 0 and int other)
+            {
+                return $"{reports[other].Member.Name} would reject the {subject} of {reports[i].Member.Name}";
+            }
+        }
+
+        return null;
     }
 
     private static Condition Unusable(ConditionKind kind, MemberFacts member, string subject, string problem) =>

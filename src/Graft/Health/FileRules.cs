@@ -9,6 +9,8 @@ internal static class FileRules
     internal static readonly Fact LostSnapshot = new("lost-snapshot");
     internal static readonly Fact LostState = new("lost-state");
     internal static readonly Fact LostLock = new("lost-lock");
+    internal static readonly Fact DamagedLog = new("damaged-log");
+    internal static readonly Fact Obstacle = new("file-obstacle");
 
     internal static readonly ConditionKind DataFiles = new(
         "data-files",
@@ -25,7 +27,21 @@ internal static class FileRules
         "Restart the node, which rebuilds the files from its snapshot and log."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [DataFiles, StateFiles]);
+    internal static readonly ConditionKind DataDirectory = new(
+        "data-directory",
+        HealthQuestion.Restart,
+        "A node can't create or reopen files in its data directory, and will fail when it next needs to.",
+        "Check the permissions, free inodes (`df -i`), quotas, and whether the file system is read-only."
+    );
+
+    internal static readonly ConditionKind LogDamage = new(
+        "log-damage",
+        HealthQuestion.Restart,
+        "A node's log no longer contains what the node wrote.",
+        "Make a backup. Then restart the node while the others are up, or [replace it](replace-a-machine.md)."
+    );
+
+    internal static readonly RuleSet Rules = new(Evaluate, [DataFiles, DataDirectory, LogDamage, StateFiles]);
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts cluster)
     {
@@ -50,6 +66,26 @@ internal static class FileRules
                     .Failing(
                         $"{member.Name} has lost its newest snapshot, and may lose its data in a restart",
                         $"{snapshot}. Wait until the node has taken another one, which may require a new write"
+                    )
+                    .Disabling(member);
+            }
+
+            if (Obstacle.Text(vitals) is { } obstacle)
+            {
+                yield return DataDirectory
+                    .Failing(
+                        $"{member.Name} can't create or reopen its data files",
+                        $"{obstacle}. Check the permissions, free inodes (df -i), quotas and mount options"
+                    )
+                    .Disabling(member);
+            }
+
+            if (DamagedLog.Text(vitals) is { } damage)
+            {
+                yield return LogDamage
+                    .Failing(
+                        $"the log of {member.Name} is corrupt, so the node may lose data in a restart",
+                        $"{damage}. Make a backup now. After a restart, the node needs other members to repair its log"
                     )
                     .Disabling(member);
             }

@@ -3,18 +3,56 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>Reports on the files that a node needs in order to start: its data, certificate and secret.</summary>
-internal sealed class FileFacts(NodeRuntime runtime, NodeOptions options, NodeSeams seams) : IFactSource
+internal sealed class FileFacts(NodeRuntime runtime, NodeOptions options, NodeSeams seams)
 {
-    public NodeVitals AddFacts(NodeVitals vitals)
+    private readonly SharedRun<FactSet> _check = new();
+
+    /// <summary>Checks the files now. Concurrent reports share a check, so a hung disk blocks one thread.</summary>
+    internal async ValueTask<NodeVitals> AddAsync(NodeVitals vitals)
     {
+        FactSet found = runtime.Scheduler.IsSimulated ? Check() : await _check.JoinAsync(CheckOnThreadAsync);
+        return vitals with { Facts = vitals.Facts.With(found) };
+    }
+
+    private Task<FactSet> CheckOnThreadAsync()
+    {
+        var done = new TaskCompletionSource<FactSet>();
+        return CallbackThreads.TryStart(Run) ? done.Task : Task.FromResult(Check());
+
+        void Run()
+        {
+            try
+            {
+                done.SetResult(Check());
+            }
+#pragma warning disable CA1031 // The callers receive the exception.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                done.SetException(failure);
+            }
+        }
+    }
+
+    private FactSet Check()
+    {
+        var vitals = new NodeVitals();
         if (seams.Network is ICertificateSource tls)
         {
             string host = (options.Advertised ?? options.Listen).Host;
             DateTimeOffset now = DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
             vitals = CredentialFileRules.CertificateProblem.Set(vitals, tls.FindCertificateProblem(host, now));
+            vitals = CredentialFileRules.CertificateTrust.Set(vitals, tls.Trust?.ToString());
             vitals = AccessRules.AllowsPlain.Set(vitals, tls.AllowsPlain ? 1 : null);
         }
 
-        return runtime.CheckFiles((seams.Guard as IFactSource)?.AddFacts(vitals) ?? vitals);
+        vitals = (seams.Guard as IFactSource)?.AddFacts(vitals) ?? vitals;
+        vitals = options.HostFacts?.AddFacts(vitals) ?? vitals;
+        if (runtime.Files is { } files)
+        {
+            vitals = FileRules.Obstacle.Set(files.Check(vitals), files.FindObstacle());
+        }
+
+        return vitals.Facts;
     }
 }

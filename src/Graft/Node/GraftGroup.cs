@@ -17,14 +17,18 @@ public sealed partial class GraftGroup
     private readonly GroupActor _actor;
     private readonly LeaderRequests _leaderRequests;
 
-    internal GraftGroup(GroupActor actor, LeaderRequests leaderRequests, TimeProvider time)
+    internal GraftGroup(GroupActor actor, LeaderRequests leaderRequests, NodeRuntime runtime)
     {
         (_actor, _leaderRequests) = (actor, leaderRequests);
         Roster = new Roster(
             (method, body, timeout, cancellation) =>
                 leaderRequests.RequestAsync(actor, method, body, timeout, hops: 0, cancellation),
-            time
-        );
+            runtime.Clock.Time
+        )
+        {
+            Audit = (request, change) =>
+                AuditEvent.InProcess(AuditEvent.Describe(actor.Id, request)).RunAsync(runtime.Events, change),
+        };
     }
 
     /// <summary>Gets the group's ID, which is the same on every node.</summary>

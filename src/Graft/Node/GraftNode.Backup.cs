@@ -44,10 +44,7 @@ public sealed partial class GraftNode
 
         await destination.FlushAsync(cancellation);
         _runtime.Callbacks.BackedUp?.Invoke();
-        new AuditEvent("the application", "this process", "write a backup").Write(
-            _runtime.Events,
-            AuditEvent.Succeeded
-        );
+        AuditEvent.InProcess("write a backup").Write(_runtime.Events, AuditEvent.Succeeded);
         return backup.Info!;
     }
 }

@@ -16,9 +16,16 @@ public sealed partial class GraftNode
     /// <param name="cancellation">Cancels the wait, but not the change.</param>
     /// <exception cref="RejectedException">No group was changed, for example because one refused.</exception>
     /// <exception cref="UnknownOutcomeException">The change isn't complete. Keep removed nodes running.</exception>
-    public Task<MembersChanged> ChangeMembersAsync(
+    public async Task<MembersChanged> ChangeMembersAsync(
         MembersRequest request,
         TimeSpan timeout = default,
         CancellationToken cancellation = default
-    ) => Members.ChangeAsync(request, timeout, cancellation);
+    )
+    {
+        CallerContext.Leave();
+        ArgumentNullException.ThrowIfNull(request);
+        return await AuditEvent
+            .InProcess(AuditEvent.Describe(DefaultGroup, request))
+            .RunAsync(_runtime.Events, () => Members.ChangeAsync(request, timeout, cancellation));
+    }
 }

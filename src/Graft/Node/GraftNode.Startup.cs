@@ -187,6 +187,7 @@ public sealed partial class GraftNode
         // A restore may also have started during the wait for the peers, when the directory is empty and unlocked.
         BackupRestorer.ThrowIfInterrupted(seams.Disk);
         var restored = new RestoredDirectory(seams.Disk);
+        bool isRestored = restored.UnusedBackup.Length > 0;
         var random = new SeededRandom(seams.Seed);
         bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
         NodeIdentity? newIdentity = isNewNode
@@ -229,6 +230,14 @@ public sealed partial class GraftNode
             if (options.Logger is { } logger)
             {
                 runtime.WriteTo(logger);
+            }
+
+            // A restore works without a node, and therefore without a log.
+            if (isRestored)
+            {
+                AuditEvent
+                    .InProcess($"start from the restored backup {LogText.Quote(restored.Backup)}")
+                    .Write(runtime.Events, AuditEvent.Started);
             }
 
             NodeNetwork network = new(runtime, endpoint, seams.Network, random.Fork(), runtime.Fail, seams.Guard);

@@ -82,7 +82,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             OnNotification = seams.Told,
             OwnName = () => Name,
             Supplement = vitals =>
-                files.AddFacts(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
+                files.AddAsync(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
         var replaced = new Predecessors(runtime, seams.Disk, options);
@@ -563,7 +563,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         }
     }
 
-    private GraftGroup Handle(GroupActor group) => new(group, _leaderRequests, _runtime.Clock.Time);
+    private GraftGroup Handle(GroupActor group) => new(group, _leaderRequests, _runtime);
 
     // Called by the actor of the group that the node was removed from.
     private void OnRemoved(Removal removal)

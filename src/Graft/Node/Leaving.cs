@@ -25,6 +25,16 @@ internal sealed class Leaving(
     /// <returns>Each group with the reason that the node is still a member, or null if the node has left.</returns>
     internal async Task<(GroupId Group, GraftException? Failure)[]> LeaveAllAsync(TimeSpan timeout)
     {
+        (GroupId Group, GraftException? Failure)[] results = await RemoveSelfAsync(timeout);
+        GraftException? failure = Array.Find(results, static each => each.Failure is not null).Failure;
+        AuditEvent
+            .InProcess("leave the cluster")
+            .Write(runtime.Events, failure is null ? AuditEvent.Succeeded : AuditEvent.OutcomeOf(failure));
+        return results;
+    }
+
+    private async Task<(GroupId Group, GraftException? Failure)[]> RemoveSelfAsync(TimeSpan timeout)
+    {
         GroupActor[] groups = Array.FindAll(runtime.AllGroups(), group =>
             group.View.Membership.Contains(Self) && group.View.Removed is null
         );

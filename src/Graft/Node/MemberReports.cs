@@ -28,7 +28,7 @@ internal sealed class MemberReports
     )
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
-        Vitals = async () => Supplement!(WithDisk(WithGroups(vitals is null ? DescribeSelf() : await vitals())));
+        Vitals = async () => await Supplement!(WithDisk(WithGroups(vitals is null ? DescribeSelf() : await vitals())));
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
@@ -36,7 +36,7 @@ internal sealed class MemberReports
     internal Func<ValueTask<NodeVitals>> Vitals { get; }
 
     /// <summary>Adds what only the node knows to a health report, which may come from the application.</summary>
-    internal required Func<NodeVitals, NodeVitals> Supplement { get; init; }
+    internal required Func<NodeVitals, ValueTask<NodeVitals>> Supplement { get; init; }
 
     /// <summary>Receives notifications that other nodes send to the application.</summary>
     internal Action<ReadOnlyMemory<byte>>? OnNotification { get; init; }

@@ -42,6 +42,9 @@ public sealed class NodeOptions
     /// <summary>Whether a new node without a <see cref="Name"/> gets a <see cref="DefaultName"/>.</summary>
     internal bool UsesDefaultName { get; set; }
 
+    /// <summary>Adds the facts about the hosting program to the node's health report.</summary>
+    internal IFactSource? HostFacts { get; set; }
+
     /// <summary>
     /// Gets or sets the maximum number of client connections. At the limit, the node rejects new clients as busy, and
     /// those clients try another node. Connections between nodes are not counted.

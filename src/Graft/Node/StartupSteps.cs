@@ -254,7 +254,11 @@ internal sealed class StartupSteps(
                 && predecessors.NextChange(id, view) is { } change
             )
             {
-                await roster.ChangeAsync(new MembersRequest(change, view.Index), MemberQueries.Timeout, stopping);
+                await roster.ChangeWithoutAuditAsync(
+                    new MembersRequest(change, view.Index),
+                    MemberQueries.Timeout,
+                    stopping
+                );
             }
         }
         catch (GraftException)

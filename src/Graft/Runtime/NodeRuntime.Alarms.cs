@@ -1,4 +1,3 @@
-using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -6,9 +5,8 @@ namespace Graft;
 /// <content>Reports storage failures to the groups, and alarms to the application.</content>
 internal sealed partial class NodeRuntime
 {
-    /// <inheritdoc cref="FileWatch.Check"/>
-    internal NodeVitals CheckFiles(NodeVitals vitals) =>
-        _seams.Disk.Tracking() is { } files ? new FileWatch(this, _log, files).Check(vitals) : vitals;
+    /// <summary>Checks the node's files. Null if no other process can change the disk.</summary>
+    internal FileWatch? Files => _seams.Disk.Tracking() is { } files ? new FileWatch(this, _log, files) : null;
 
     // All groups share the log. Each group makes a final attempt to transfer leadership.
     public void ReportStorage(StorageFailedException failure)

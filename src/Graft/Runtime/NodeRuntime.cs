@@ -266,7 +266,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         Func<DiskCapacity>? measure = _seams.MeasureDisk ?? (_seams.Disk is FileDisk real ? real.Measure : null);
         var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups)
         {
-            Checking = () => CheckFiles(new NodeVitals()),
+            Checking = () => Files?.Check(new NodeVitals()),
         };
         governor.ScheduleCheck();
         _services = new GroupServices

@@ -17,6 +17,9 @@ internal sealed partial record AuditEvent(string User, string Address, string Ac
     internal const string Rejected = "rejected";
     internal const string Unknown = "unknown";
 
+    /// <summary>Describes a call from the application that embeds the node.</summary>
+    internal static AuditEvent InProcess(string action) => new("the application", "this process", action);
+
     /// <param name="login">The authenticated login, or null.</param>
     /// <param name="account">The account that the login belongs to, if known.</param>
     internal static string UserOf(Login? login, string? account = null) =>

@@ -1,4 +1,6 @@
 using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
 
 namespace Graft.Cli.Tests;
 
@@ -65,6 +67,62 @@ public sealed class CredentialFileTests : IDisposable
         WriteSecrets(onDisk);
 
         Assert.Equal(canRestart, guard.AddFacts(new NodeVitals()) == new NodeVitals());
+    }
+
+    [Theory]
+    [InlineData("a", "ab", true)]
+    [InlineData("ab", "ba", true)]
+    [InlineData("b", "b", true)]
+    [InlineData("a", "b", false)]
+    [InlineData("a", "ba", false)]
+    public void No_server_may_restart_while_two_of_them_reject_each_others_secrets(
+        string most,
+        string one,
+        bool canRestart
+    )
+    {
+        Assert.Equal(canRestart, CanRestart(Report(most), Report(most), Report(one)));
+
+        NodeVitals Report(string letters) =>
+            new NodeAuthenticator(
+                new(WriteSecrets(letters), TimeProvider.System),
+                static () => AccountList.Empty,
+                TimeProvider.System
+            ).AddFacts(new NodeVitals());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_certificate_from_a_new_authority_needs_the_trust_of_the_other_nodes(bool isTrusted)
+    {
+        var next = TestAuthority.Create("root", 10);
+        string both = _root.Certificate + next.Certificate;
+
+        NodeVitals old = Report(_root, isTrusted ? both : _root.Certificate);
+
+        Assert.Equal(isTrusted, CanRestart(old, old, Report(next, next.Certificate + _root.Certificate)));
+
+        NodeVitals Report(TestAuthority issuer, string authorities)
+        {
+            var files = new CertificateFiles(Install(TestAuthority.Create(Host, 5, issuer)), null);
+            Write("ca", authorities);
+            files.Read();
+            return CredentialFileRules.CertificateTrust.Set(new NodeVitals(), files.Trust!.ToString());
+        }
+    }
+
+    private static bool CanRestart(params NodeVitals[] reports)
+    {
+        MembersView view = ReplicationProgressTests.View(1, 1);
+        MemberFacts[] members =
+        [
+            .. view.Members.Zip(reports, static (each, vitals) =>
+                new MemberFacts(each.Member, $"{each.Node}", true, vitals with { Version = "0.4.0" })
+            ),
+        ];
+        var facts = new ClusterFacts(view.Membership, members, new GroupFacts(GraftNode.DefaultGroup, view));
+        return !HealthReport.Evaluate(facts).ForRestart(view.Leader).Any(static each => each.FailsCheck);
     }
 
     private string WriteSecrets(string letters) =>

@@ -70,7 +70,13 @@ internal sealed record Experiment(Func<FaultCluster, Task<bool>> Predict, Func<F
                     await cluster.StartAsync(node);
                 }
                 catch (Exception failure)
-                    when (failure is IOException or ArgumentException or GraftException or StorageRefusedException)
+                    when (failure
+                            is IOException
+                                or ArgumentException
+                                or GraftException
+                                or StorageRefusedException
+                                or FailureException
+                    )
                 {
                     return false;
                 }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Graft.Network;
 using Graft.Server;
@@ -72,6 +73,24 @@ internal sealed class FaultCluster : IAsyncDisposable
         await FormAsync(1);
         await new TestTerminal().ExpectAsync(0, ["user", "add", "app", "admin", "--no-password", .. Connection()]);
         Token = (await SucceedAsync("token", "create", "app", "--expires", "never")).Trim();
+    }
+
+    /// <summary>Takes the data directory and the credentials from a file, as <c>graft start</c> does.</summary>
+    internal Task FormWithConfigurationAsync()
+    {
+        string path = Write("graft.yml", $"data: {PathOf("n0")}\n");
+        _configure += options =>
+        {
+            Invocation run = GraftProgram.Read(["start", "--config", path], new TestTerminal().Terminal);
+            NodeStart start = StartVerb.Read(run);
+            (options.DataDirectory, options.SecretFile, options.Tls) = (
+                start.Server.DataDirectory,
+                start.Server.SecretFile,
+                start.Server.Tls
+            );
+            options.ConfigureNode += node => node.HostFacts = new NextStartCheck(run, start);
+        };
+        return FormAsync(1);
     }
 
     /// <summary>Uses a chain of three certificates. The CA file also has a longer-lived, unrelated root.</summary>
@@ -201,7 +220,17 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <param name="token">The bearer token, or null.</param>
     /// <param name="daysLater">When to validate the certificate, or null to connect without TLS.</param>
     /// <param name="node">The node.</param>
-    internal async Task<string?> GetAsync(string path, string? token, int? daysLater = 0, int node = 0)
+    internal Task<string?> GetAsync(string path, string? token, int? daysLater = 0, int node = 0) =>
+        SendAsync(path, token, daysLater, node, call: null);
+
+    /// <summary>Sends an empty gRPC health request, and returns whether the status is 1, which is SERVING.</summary>
+    internal async Task<bool> IsServingGrpcAsync()
+    {
+        using var call = new ByteArrayContent(new byte[5]) { Headers = { ContentType = new("application/grpc") } };
+        return await SendAsync("/grpc.health.v1.Health/Check", null, 0, 0, call) is [.., '\x08', '\x01'];
+    }
+
+    private async Task<string?> SendAsync(string path, string? token, int? daysLater, int node, HttpContent? call)
     {
         var policy = new X509ChainPolicy
         {
@@ -220,14 +249,21 @@ internal sealed class FaultCluster : IAsyncDisposable
         string scheme = _authorities is null || daysLater is null ? "http" : "https";
         try
         {
-            return Transcript = await http.GetStringAsync(
-                new Uri($"{scheme}://{this[node].Address}{path}"),
-                Cancellation
-            );
+            using var request = new HttpRequestMessage(
+                call is null ? HttpMethod.Get : HttpMethod.Post,
+                $"{scheme}://{this[node].Address}{path}"
+            )
+            {
+                Content = call,
+                Version = call is null ? HttpVersion.Version11 : HttpVersion.Version20,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
+            using HttpResponseMessage response = await http.SendAsync(request, Cancellation);
+            return Transcript = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Cancellation);
         }
         catch (HttpRequestException failure)
         {
-            Transcript = $"GET {path}: {failure}";
+            Transcript = $"{path}: {failure}";
             return null;
         }
     }

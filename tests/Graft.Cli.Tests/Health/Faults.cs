@@ -14,6 +14,7 @@ internal static class Faults
     private static readonly Func<FaultCluster, Task> Tls = static cluster => cluster.FormWithTlsAsync();
     private static readonly Func<FaultCluster, Task> Secret = static cluster => cluster.FormWithSecretAsync();
     private static readonly Func<FaultCluster, Task> Archived = static cluster => cluster.FormWithArchiveAsync();
+    private static readonly Func<FaultCluster, Task> Configured = static c => c.FormWithConfigurationAsync();
     private static readonly Func<FaultCluster, Task> Nothing = static _ => Task.CompletedTask;
 
     internal static readonly Dictionary<string, Fault> All = new(StringComparer.Ordinal)
@@ -37,6 +38,29 @@ internal static class Faults
         ["lock deleted"] = new(One, Remove("n0/lock"), "state-files warning", Restart(0), true),
         ["snapshots deleted"] = new(Compacted, Remove("n0/snapshots"), "", Restart(0), true),
         ["snapshot lost for good"] = new(Compacted, BlockSnapshotsAsync, "data-files failing", Restart(0), false),
+        ["configuration deleted"] = new(Configured, Remove("graft.yml"), "configuration failing", Restart(0), false),
+        ["setting invalid"] = new(
+            Configured,
+            Configure("archive-days: many"),
+            "configuration failing",
+            Restart(0),
+            false
+        ),
+        ["setting changed"] = new(Configured, Configure("archive-days: 7"), "", Restart(0), true),
+        ["missing certificate configured"] = new(
+            Configured,
+            Configure("cert: missing.pem"),
+            "certificate-file failing",
+            Restart(0),
+            false
+        ),
+        ["other data directory configured"] = new(
+            Configured,
+            static c => Put("graft.yml", $"data: {c.PathOf("other")}")(c),
+            "configuration failing",
+            Restart(0),
+            false
+        ),
         ["certificate without its key"] = new(
             Tls,
             Put("node.pem", TestAuthority.Create("127.0.0.1", 400).Certificate),
@@ -86,6 +110,7 @@ internal static class Faults
             false
         ),
         ["token expired"] = new(Secret, ExpireTokenAsync, "token warning", UseToken, false),
+        ["token about to expire, and a restart"] = new(Secret, UseTokenAndRestartAsync, "token warning", Write, true),
         ["backup failed"] = new(
             One,
             static c => c.RunAsync("backup", c.PathOf("backups/copy.db")),
@@ -132,6 +157,9 @@ internal static class Faults
 
     private static Func<FaultCluster, Task> Put(string name, string text) =>
         cluster => File.WriteAllTextAsync(cluster.PathOf(name), text, TestContext.Current.CancellationToken);
+
+    private static Func<FaultCluster, Task> Configure(string line) =>
+        cluster => Put("graft.yml", cluster.Read("graft.yml") + line)(cluster);
 
     private static Func<FaultCluster, Task> FillDisks(params int[] nodes) =>
         cluster =>
@@ -189,6 +217,16 @@ internal static class Faults
             await cluster.GetAsync("/api/v1/cluster", token) is null
             && cluster.Transcript.Contains(": 401", StringComparison.Ordinal)
         );
+    }
+
+    private static async Task UseTokenAndRestartAsync(FaultCluster cluster)
+    {
+        cluster.Write("token", (await cluster.SucceedAsync("token", "create", "app", "--expires", "2d")).Trim());
+        await cluster.UntilAsync(() => UseToken.Try(cluster));
+        await cluster.UntilAsync(async () =>
+            (await cluster.RunAsync("doctor")).Output.Contains("uses the token", StringComparison.Ordinal)
+        );
+        await cluster.RestartAsync(0);
     }
 
     private static async Task BackUpAsync(FaultCluster cluster)

@@ -88,6 +88,7 @@ public sealed class HealthPredictionTests
     {
         bool isReady = await cluster.GetAsync("/readyz", null) is not null;
         return isReady == (fault.Finding != "no-quorum failing")
+            && isReady == await cluster.IsServingGrpcAsync()
             && (
                 fault.Experiment != Experiment.Write
                 || fault.Works == await cluster.GetAsync("/readyz?write", null) is not null

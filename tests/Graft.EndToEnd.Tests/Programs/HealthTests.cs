@@ -87,6 +87,36 @@ public sealed class HealthTests : IAsyncDisposable
         Assert.True(check.Code == 0, check.Out + check.Error);
     }
 
+    [Theory]
+    [InlineData("graft.yml", "can't read the configuration file")]
+    [InlineData("sleep", "exited with code 127")]
+    public async Task The_restart_check_predicts_that_a_deleted_file_prevents_the_next_start(string file, string error)
+    {
+        Prerequisite.RequireLinuxX64();
+        File.CreateSymbolicLink(Path.Join(_root, "sleep"), "/bin/sleep");
+        await File.WriteAllTextAsync(Path.Join(_root, "graft.yml"), "data: data", _bound.Token);
+        string[] run = $"run -c {_nodes[0]} --config graft.yml --database a.db -- ./sleep 1d".Split(' ');
+        await using (var first = new ProgramMachine(_root, run))
+        {
+            first.Start();
+            await Poll.UntilAsync(
+                () => GraftAsync(_root, "status", "--check", "-c", _nodes[0]),
+                static check => check.Code == 0
+            );
+
+            File.Delete(Path.Join(_root, file));
+
+            await Poll.UntilAsync(
+                () => GraftAsync(_root, "status", "--can-restart", "--json", "-c", _nodes[0]),
+                static check => check.Out.Contains("\"id\":\"configuration\"", StringComparison.Ordinal)
+            );
+        }
+
+        await using var second = new ProgramMachine(_root, run);
+        second.Start();
+        await Poll.UntilAsync(() => Task.FromResult(Logged(second, error)), () => second.Said);
+    }
+
     private static bool Logged(ProgramMachine machine, string text) =>
         machine.Said.Contains(text, StringComparison.Ordinal);
 
