@@ -19,6 +19,9 @@ internal sealed class HealthMonitor(
 {
     internal const int FailedProbesMax = 5;
 
+    // A failed probe doesn't count if Graft has delayed the application for this share of the time since the last one.
+    private const double DelayedShareMin = 0.2;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StartupInterval = TimeSpan.FromMilliseconds(250);
 
@@ -26,11 +29,16 @@ internal sealed class HealthMonitor(
     private static readonly TimeSpan WarmUpMax = TimeSpan.FromSeconds(15);
 
     private long _passedAt = time.GetTimestamp();
+    private long _judgedAt = time.GetTimestamp();
+    private TimeSpan _excused;
     private volatile bool _hasPassed;
     private int _failedProbes;
 
     /// <summary>Failed probes don't count without a quorum, because writes are blocked on every machine.</summary>
     internal Func<bool> HasQuorum { get; init; } = static () => true;
+
+    /// <summary>The application's waits for replication, which a restart or a failover wouldn't shorten.</summary>
+    internal ApplicationDelays? Delays { get; init; }
 
     /// <summary>
     /// Whether a <c>graft exec</c> command is running. A migration may lock the application out of its database, and a
@@ -53,7 +61,7 @@ internal sealed class HealthMonitor(
         try
         {
             await started.WaitAsync(cancellation);
-            _passedAt = time.GetTimestamp();
+            _passedAt = _judgedAt = time.GetTimestamp();
             while (true)
             {
                 string? problem = await probe(cancellation);
@@ -76,9 +84,12 @@ internal sealed class HealthMonitor(
     /// <summary>Records the result of a probe. Returns why the application is now unhealthy, or null.</summary>
     internal string? Judge(string? problem)
     {
+        TimeSpan interval = time.GetElapsedTime(_judgedAt);
+        _judgedAt = time.GetTimestamp();
+        bool isDelayed = Delays?.Take() > interval * DelayedShareMin;
         if (problem is null)
         {
-            (_hasPassed, _passedAt, _failedProbes) = (true, time.GetTimestamp(), 0);
+            (_hasPassed, _passedAt, _failedProbes, _excused) = (true, _judgedAt, 0, TimeSpan.Zero);
             health.Passed();
             return null;
         }
@@ -89,10 +100,16 @@ internal sealed class HealthMonitor(
             return null;
         }
 
+        if (isDelayed)
+        {
+            _excused += interval;
+            return null;
+        }
+
         // A single failed probe doesn't make a running application count as down.
         _failedProbes++;
         health.ProbeFailed(problem, isDown: _failedProbes >= FailedProbesMax);
-        bool isOverdue = time.GetElapsedTime(_passedAt) >= grace;
+        bool isOverdue = time.GetElapsedTime(_passedAt) - _excused >= grace;
         if (!_hasPassed)
         {
             return isOverdue

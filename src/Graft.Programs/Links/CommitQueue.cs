@@ -67,8 +67,10 @@ internal sealed class CommitQueue(
     {
         await predecessors;
         bool isOver = false;
+        ApplicationDelays.Wait? delay = null;
         await foreach (ReceivedSupervisorMessage message in _waiting.Reader.ReadAllAsync(CancellationToken.None))
         {
+            delay ??= databases.Delays.Begin();
             using (message)
             {
                 try
@@ -108,7 +110,16 @@ internal sealed class CommitQueue(
                     link.AcknowledgePart();
                 }
             }
+
+            // The parts of a large commit form one wait.
+            if (_commit is null)
+            {
+                delay?.Dispose();
+                delay = null;
+            }
         }
+
+        delay?.Dispose();
     }
 
     // Returns false if the run is over.

@@ -21,4 +21,7 @@ internal sealed record RunDatabases(
 
     /// <summary>Is notified when a file becomes a database. Null if there are no replicated directories.</summary>
     internal IFileHints? Hints { get; init; }
+
+    /// <summary>Measures the application's waits for replication, for the health check.</summary>
+    internal ApplicationDelays Delays { get; } = new(TimeProvider.System);
 }

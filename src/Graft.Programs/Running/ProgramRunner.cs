@@ -256,6 +256,7 @@ internal sealed class ProgramRunner(
         var monitor = new HealthMonitor(health, probe.CheckAsync, options.Health?.Grace, TimeProvider.System)
         {
             HasQuorum = () => program.HasQuorum,
+            Delays = program.Databases.Delays,
             HasCommands = () => commands.IsBusy,
         };
         _monitor = monitor;

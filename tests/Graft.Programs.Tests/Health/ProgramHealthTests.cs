@@ -8,9 +8,11 @@ public sealed class ProgramHealthTests
 
     private readonly SteppedClock _clock = new();
     private readonly ProgramHealth _health;
+    private readonly ApplicationDelays _delays;
 
     public ProgramHealthTests()
     {
+        _delays = new ApplicationDelays(_clock);
         _health = new ProgramHealth(_clock);
         _health.SetLeader(true);
     }
@@ -122,6 +124,47 @@ public sealed class ProgramHealthTests
     public void Probes_do_not_count_without_a_quorum() =>
         Assert.Null(SecondsUntilUnhealthy(Monitor(grace: 300, hasQuorum: false)));
 
+    [Theory]
+    [InlineData(null, 10)]
+    [InlineData(Problem, 300)]
+    public void Probes_count_only_after_Graft_has_stopped_delaying_the_application(string? first, int seconds)
+    {
+        HealthMonitor monitor = Monitor(grace: 300);
+        monitor.Judge(first);
+
+        using (_delays.Begin())
+        {
+            _clock.Advance(2);
+            Assert.Null(SecondsUntilUnhealthy(monitor));
+        }
+
+        Assert.Equal(seconds, SecondsUntilUnhealthy(monitor));
+    }
+
+    [Theory]
+    [InlineData(200, 0.01, true)]
+    [InlineData(1, 0.2, true)]
+    [InlineData(5, 0.2, false)]
+    public void Ordinary_commits_do_not_excuse_failed_probes(int commits, double seconds, bool isUnhealthy)
+    {
+        HealthMonitor monitor = Monitor(grace: 300);
+        string? verdict = monitor.Judge(null);
+
+        for (int probe = 0; probe < HealthMonitor.FailedProbesMax; probe++)
+        {
+            for (int i = 0; i < commits; i++)
+            {
+                using ApplicationDelays.Wait wait = _delays.Begin();
+                _clock.Advance(seconds);
+            }
+
+            _clock.Advance(2 - (commits * seconds));
+            verdict = monitor.Judge(Problem);
+        }
+
+        Assert.Equal(isUnhealthy, verdict is not null);
+    }
+
     [Fact]
     public void A_running_command_extends_the_tolerance_to_the_grace_period()
     {
@@ -157,6 +200,7 @@ public sealed class ProgramHealthTests
         )
         {
             HasQuorum = () => hasQuorum,
+            Delays = _delays,
             HasCommands = () => hasCommands,
         };
 
