@@ -543,6 +543,7 @@ internal sealed partial class DatabaseGuard
         bool hasIndex = _files.Refresh(FileRole.Shared);
         if (!_files.IsWalOpen)
         {
+            _reports.OnWalDeleted(hasIndex);
             _ = hasIndex && !(_settings.KeepsIndex && call.Role == FileRole.Wal) ? _files.Delete(FileRole.Shared) : 0;
             CompleteWalReset(call, _files.Refresh(FileRole.Wal) ? _files.Delete(FileRole.Wal) : 0, 0);
         }

@@ -238,6 +238,7 @@ internal sealed partial class DatabaseGuard
     {
         // Another database's message may have drained the send buffer without this guard being notified.
         Send();
+        _reports.Churn.Poll(now);
         _tracker.BlockWriters(Has(Conditions.NoMajority));
         _copyAt = Has(Conditions.Committed) ? now + IdleMilliseconds : _copyAt;
         _repairAt = Has(Conditions.RepairRefused) ? now + RetryMilliseconds : _repairAt;

@@ -14,6 +14,8 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     private readonly Dictionary<string, int> _logged = new(StringComparer.Ordinal);
     private (int PageSize, FileOwnership Ownership)? _announced;
 
+    internal WalChurn Churn { get; } = new();
+
     /// <summary>The number of calls that were refused because their effect can't be replicated.</summary>
     internal long Refused { get; private set; }
 
@@ -70,6 +72,20 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
         if (!settings.IsOldNode)
         {
             Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Refusal);
+        }
+    }
+
+    /// <summary>Suggests <c>--keep-wal</c> if SQLite deletes the WAL often.</summary>
+    /// <param name="hasIndex">False under exclusive locking, which that option would prevent.</param>
+    internal void OnWalDeleted(bool hasIndex)
+    {
+        if (hasIndex && settings is { IsOldNode: false, KeepsIndex: false } && Churn.RecordDeletion())
+        {
+            string text =
+                $"The application closed its last connection to {path} {WalChurn.DeletionsPerMinuteMin} times within "
+                + "a minute, and SQLite recreated the WAL each time. For faster requests, enable persistent "
+                + "connections or add --keep-wal. See graft help run-databases for that option's side effects.";
+            Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Limitation);
         }
     }
 

@@ -42,6 +42,22 @@ public sealed class KeepWalTests : IDisposable
     }
 
     [Fact]
+    public void The_option_is_suggested_to_an_application_that_reconnects_often()
+    {
+        _folder.Options = [];
+        _folder.PauseTimers();
+        using NodeDouble node = Start("select * from t");
+
+        for (int i = 0; i < WalChurn.DeletionsPerMinuteMin; i++)
+        {
+            node.Ask("select * from t");
+        }
+
+        Finish(node);
+        Assert.Single(node.Found, static found => found.Text.Contains("--keep-wal", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_rejected_commit_is_invisible_to_the_next_connection()
     {
         using NodeDouble node = Start("insert into t values(1)");
