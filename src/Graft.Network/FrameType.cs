@@ -13,6 +13,7 @@ internal enum FrameType : byte
     Durable = 8,
 
     Batch = 16,
+    Fragment = 17,
 
     Request = 32,
     Response = 33,

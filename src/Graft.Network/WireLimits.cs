@@ -44,6 +44,8 @@ public static class WireLimits
 
     internal const int FetchBytesMax = 64;
 
+    internal const int FragmentBytesMax = 64 << 10;
+
     /// <summary>Returns the maximum body length for a frame type, or -1 if the type is unknown.</summary>
     internal static int BodyBytesMax(FrameType type) =>
         type switch
@@ -57,6 +59,7 @@ public static class WireLimits
             FrameType.Ping or FrameType.Durable or FrameType.Cancel or FrameType.SnapshotEnd => 0,
             FrameType.Pong => PongBody.Size,
             FrameType.Batch => BatchBytesMax,
+            FrameType.Fragment => FragmentBytesMax,
             FrameType.Request => CallCodec.RequestHeadBytes + CallBodyBytesMax,
             FrameType.Response => CallCodec.ResponseHeadBytes + CallBodyBytesMax,
             FrameType.Item => ItemBytesMax,

@@ -8,6 +8,12 @@ public sealed partial class RaftCore
     // earlier term in which we were leader, and that append must not be mistaken for a current one.
     private ulong _nextAppend = 1;
 
+    /// <summary>
+    /// Returns whether the transport is still delivering appends to a member. Heartbeats overtake such appends, so they
+    /// would otherwise appear lost, and retransmissions would fill a slow link.
+    /// </summary>
+    internal Func<NodeId, bool>? HostIsSending { get; set; }
+
     /// <summary>Sends a member its missing entries, within its flow control window.</summary>
     private void Replicate(LeaderState leader, Progress progress)
     {
@@ -415,8 +421,13 @@ public sealed partial class RaftCore
 
         ConfirmRound(leader!, progress!, m.Round);
 
+        if (progress!.Probe.IsInFlight && HostIsSending?.Invoke(progress.Id) == true)
+        {
+            progress.Probe.Round = leader!.Rounds.Current;
+        }
+
         // The member is alive. A probe sent before the confirmed round was either lost or is harmless to repeat.
-        if (progress!.State == ProgressState.Probe && m.Round > progress.Probe.Round)
+        if (progress.State == ProgressState.Probe && m.Round > progress.Probe.Round)
         {
             progress.Probe.IsInFlight = progress.AwaitsHostFor != 0;
         }
@@ -452,6 +463,11 @@ public sealed partial class RaftCore
     {
         foreach (Progress progress in leader.Tracker.All)
         {
+            if (progress.Inflights.Count > 0 && HostIsSending?.Invoke(progress.Id) == true)
+            {
+                progress.LastAdvance = _now;
+            }
+
             if (progress == leader.Self || _now - progress.LastAdvance < _options.ElectionTimeout)
             {
                 continue;

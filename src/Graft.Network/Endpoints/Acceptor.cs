@@ -356,7 +356,7 @@ internal sealed class Acceptor
 
         _endpoint.Host.PeerHeard(receiver.Node, hello.Incarnation, hello.Advertised);
         _endpoint.FindPeer(receiver.Node)?.TryAtOnce();
-        string? error = await receiver.RunAsync(reader);
+        string? error = await receiver.RunAsync(reader, _peerFrames);
         _connections.Unregister(receiver);
         return receiver.IsRetired ? null : error;
     }

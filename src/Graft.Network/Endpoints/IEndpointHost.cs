@@ -13,8 +13,9 @@ public interface IEndpointHost : IHelloPolicy
     /// Delivers a message, which the host then owns. Must not block: enqueue the message in the group's inbox.
     /// </summary>
     /// <remarks>
-    /// Messages from one connection arrive in order. Once a newer connection from the same node is accepted, the older
-    /// connection delivers no more messages (bug L01 in docs/internals/museum.md).
+    /// Messages from one connection arrive in order, except that an append can be overtaken by messages of other kinds
+    /// or groups. Once a newer connection from the same node is accepted, the older connection delivers no more
+    /// messages (bug L01 in docs/internals/museum.md).
     /// </remarks>
     void Received(PeerMessage message);
 

@@ -25,8 +25,7 @@ public sealed class PeerLink
     private readonly ITimer _timer;
     private readonly PingTimes _pings;
 
-    private Outbox? _outbox;
-    private MessageEnds _ends;
+    private PeerSender? _sender;
     private IConnection? _connection;
     private NodeAddress? _address;
     private DateTimeOffset _since;
@@ -65,7 +64,7 @@ public sealed class PeerLink
                     _address,
                     _incarnation,
                     _lastError,
-                    _outbox?.QueuedBytes ?? 0,
+                    _sender?.QueuedBytes ?? 0,
                     _pings.RoundTrip,
                     Interlocked.Read(ref _drops),
                     _pings.ClockOffset
@@ -127,7 +126,7 @@ public sealed class PeerLink
         lock (_gate)
         {
             // A message queued before the connection is established may still be lost; see EndAttempt.
-            isQueued = _outbox is not null && _outbox.TryAddMessage(group, message, entries, _ends);
+            isQueued = _sender is not null && _sender.TrySend(group, message, entries);
             _unsent += isQueued && !_isConnected ? 1 : 0;
         }
 
@@ -137,6 +136,15 @@ public sealed class PeerLink
         }
 
         return isQueued;
+    }
+
+    /// <summary>Returns whether appends of a group had to wait for bandwidth, and haven't all arrived yet.</summary>
+    internal bool IsSending(GroupId group)
+    {
+        lock (_gate)
+        {
+            return _sender?.IsSending(group) == true;
+        }
     }
 
     internal void Start() => Loop = RunAsync();
@@ -197,7 +205,7 @@ public sealed class PeerLink
         _closing.Cancel();
         lock (_gate)
         {
-            _outbox?.Close();
+            _sender?.Outbox.Close();
             _connection?.Abort();
         }
 
@@ -244,8 +252,8 @@ public sealed class PeerLink
             _isPauseOver = false;
             if (_address is not null)
             {
-                _outbox = new Outbox(_options.QueuedBytesMax, _time);
-                _ends = new MessageEnds(_endpoint.Host.Cluster, _options.Node, Node, _options.Incarnation);
+                var ends = new MessageEnds(_endpoint.Host.Cluster, _options.Node, Node, _options.Incarnation);
+                _sender = new PeerSender(_options, ends, _time);
                 _unsent = 0;
             }
 
@@ -256,14 +264,14 @@ public sealed class PeerLink
     // Returns whether a connection was established.
     private async Task<bool> AttemptAsync(NodeAddress address)
     {
-        Outbox outbox = _outbox!;
+        Outbox outbox = _sender!.Outbox;
         Dialed dialed;
         try
         {
             var hello = new Hello
             {
                 Kind = ConnectionKind.Peer,
-                Cluster = _ends.Cluster,
+                Cluster = _sender.Ends.Cluster,
                 Node = _options.Node,
                 Incarnation = _options.Incarnation,
                 Expected = Node,
@@ -328,7 +336,7 @@ public sealed class PeerLink
         {
             _endpoint.Host.PeerConnected(Node, dialed.Welcome);
             _timer.Change(_options.PingInterval, _options.PingInterval);
-            Ping(outbox);
+            Ping();
             Task<string?> reading = ReadPongsAsync(dialed.Reader, outbox);
             string? writeError = await outbox.RunAsync(dialed.Connection.Output);
             dialed.Connection.Abort();
@@ -354,6 +362,7 @@ public sealed class PeerLink
             (_isConnected, _isSilent) = (true, false);
             (_connection, _incarnation, _since) = (dialed.Connection, dialed.Welcome.Incarnation, _time.GetUtcNow());
             _pings.Begin();
+            _sender!.OnConnected(dialed.Welcome);
             if (_closing.IsCancellationRequested)
             {
                 dialed.Connection.Abort();
@@ -374,7 +383,7 @@ public sealed class PeerLink
                 Interlocked.Add(ref _drops, _unsent);
             }
 
-            (_isConnected, _connection, _outbox, _lastError) = (false, null, null, reason);
+            (_isConnected, _connection, _sender, _lastError) = (false, null, null, reason);
             _pings.End();
         }
 
@@ -402,19 +411,19 @@ public sealed class PeerLink
         lock (_gate)
         {
             _pings.OnPong(ping, wall);
+            _sender!.OnPong();
         }
     }
 
-    private void Ping(Outbox outbox)
+    private void Ping()
     {
-        ulong ping;
         lock (_gate)
         {
-            ping = _pings.Next();
+            if (_isConnected)
+            {
+                _sender!.Ping(_pings.Next());
+            }
         }
-
-        // If the outbox is full, skip this ping. The pong for an earlier one is still outstanding.
-        outbox.TryAdd(FrameType.Ping, ping);
     }
 
     private void OnTimer()
@@ -422,7 +431,7 @@ public sealed class PeerLink
         Outbox? outbox;
         lock (_gate)
         {
-            outbox = _isConnected ? _outbox : null;
+            outbox = _isConnected ? _sender!.Outbox : null;
             if (outbox is not null && IsSilent_NeedsLock(outbox))
             {
                 _isSilent = true;
@@ -439,7 +448,7 @@ public sealed class PeerLink
         }
         else
         {
-            Ping(outbox);
+            Ping();
         }
     }
 

@@ -52,8 +52,9 @@ internal sealed class PeerReceiver
     }
 
     /// <returns>The error that closed the connection, or null if the peer disconnected normally.</returns>
-    internal async Task<string?> RunAsync(FrameReader reader)
+    internal async Task<string?> RunAsync(FrameReader reader, ByteBudget unfinished)
     {
+        using var fragments = new FragmentBuffer(unfinished);
         using var watch = new ConnectionWatch(_endpoint.Time, _connection, _endpoint.Options.SilenceMax);
         string? error = null;
         reader.OnBytes = () =>
@@ -71,17 +72,11 @@ internal sealed class PeerReceiver
                 case FrameType.Durable:
                     _record.RecordDurable(reader.Header.Id);
                     break;
-                case FrameType.Batch when reader.IsDiscarded:
-                    ReportDropped(
-                        "A message batch was dropped because too many large batches are being received at once."
-                    );
-                    break;
                 case FrameType.Batch:
-                    using (InlineWork.GatherInEvent())
-                    {
-                        error = HandleBatch(reader.Body);
-                    }
-
+                    error = Receive(reader.IsDiscarded ? null : reader.Body);
+                    break;
+                case FrameType.Fragment:
+                    error = ReceiveFragment(fragments, reader);
                     break;
                 default:
                     error =
@@ -110,6 +105,38 @@ internal sealed class PeerReceiver
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
             return exception.Message;
+        }
+    }
+
+    private string? ReceiveFragment(FragmentBuffer fragments, FrameReader reader)
+    {
+        if (!fragments.TryAdd(reader.Header.Id, reader.Body))
+        {
+            return "The peer sent a fragment that doesn't match the length of its message batch.";
+        }
+
+        if (!fragments.IsComplete)
+        {
+            return null;
+        }
+
+        string? error = Receive(fragments.Batch);
+        fragments.Clear();
+        return error;
+    }
+
+    // The batch is null if it was discarded.
+    private string? Receive(ReadOnlySequence<byte>? batch)
+    {
+        if (batch is not { } body)
+        {
+            ReportDropped("A message batch was dropped because too many large batches are being received at once.");
+            return null;
+        }
+
+        using (InlineWork.GatherInEvent())
+        {
+            return HandleBatch(body);
         }
     }
 

@@ -9,6 +9,9 @@ internal static class WireFeatures
     /// </summary>
     internal const ulong ReportsDurable = 1;
 
+    /// <summary>The dialing side of a peer connection may send a batch in fragment frames.</summary>
+    internal const ulong Fragments = 2;
+
     /// <summary>All features that this build supports.</summary>
-    internal const ulong All = ReportsDurable;
+    internal const ulong All = ReportsDurable | Fragments;
 }

@@ -27,7 +27,7 @@ internal sealed class EffectsAppender(
     private const int UnappliedEntriesMax = 32 << 10;
     private const long UnappliedBytesMax = 32 << 20;
 
-    // Bounds the memory of a transfer, and the data that is queued ahead of a heartbeat.
+    // Bounds the memory of a transfer.
     private const int UnappliedPartsMax = 8;
 
     // NodeOptions guarantees that the log accepts a command of the maximum size and this many bytes more.

@@ -62,6 +62,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         Meters = new GroupMeters(services.Meters, Id, services.Clock.Time);
         _core = new RaftCore(options, restored, services.Clock.Now);
         _core.HostRank = Id == GroupRegistry.First && settings.Successors is { } ranks ? ranks.RankOf : null;
+        _core.HostIsSending = node => services.Peers.IsSending(Id, node);
         if (RecoveryGap.KeptByRecovery(restored, _core.Id) is { } kept)
         {
             _core.AwaitGap(kept, services.Clock.Now);

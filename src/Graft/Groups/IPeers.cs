@@ -14,6 +14,9 @@ internal interface IPeers
     /// <returns>False if the message is known to be dropped.</returns>
     bool Send(GroupId group, in Message message, ReadOnlySpan<StoredEntry> entries);
 
+    /// <inheritdoc cref="PeerLink.IsSending"/>
+    bool IsSending(GroupId group, NodeId node) => false;
+
     /// <summary>
     /// Signals that a node is now needed. If the connection is in reconnect backoff, the next attempt starts
     /// immediately.

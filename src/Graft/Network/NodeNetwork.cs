@@ -242,6 +242,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         CancellationToken cancellationToken
     ) => _endpoint.CallAsync(node, method, group, body, timeout, hops: 0, cancellationToken);
 
+    bool IPeers.IsSending(GroupId group, NodeId node) => _endpoint.FindPeer(node)?.IsSending(group) == true;
+
     void IPeers.ReconnectNow(NodeId node) => _endpoint.FindPeer(node)?.TryAtOnce();
 
     Instant IPeers.HeardAt(NodeId node) =>
