@@ -43,6 +43,37 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
+    /// Like <see cref="Campaign"/>, but also repeats a pre-vote that a voter rejected because of leader stickiness. Has
+    /// no effect if this node would be a poor leader.
+    /// </summary>
+    internal void CampaignEarly(Instant now)
+    {
+        Observe(now);
+        if (IsPoorLeader)
+        {
+            return;
+        }
+
+        if (
+            _candidate is { IsPreVote: true }
+            && _lastCampaign!.Answers.Any(static answer => answer.Reason == MessageReason.LeaderAlive)
+        )
+        {
+            BecomeFollower(_term, leader: null);
+        }
+
+        Campaign(now);
+    }
+
+    /// <summary>
+    /// Whether to skip the first campaign after losing a leader, because the host expects another node to campaign.
+    /// </summary>
+    internal bool YieldsFirstCampaign { get; set; }
+
+    private bool IsYielding =>
+        YieldsFirstCampaign && _now < _leaderHeardAt + (_options.ElectionTimeout * 2) && HasOtherCandidates();
+
+    /// <summary>
     /// Whether this node may campaign. The node must be a voter that stores payloads, either in the effective
     /// configuration or, while that configuration is uncommitted, in the last committed one.
     /// </summary>
@@ -113,7 +144,7 @@ public sealed partial class RaftCore
         // A stalled disk would hold back our vote requests, and every timeout would add to the backlog.
         bool isDiskStalled = _now - _persist.OldestAt >= _options.ElectionTimeout;
         DropRefused();
-        if (MayCampaign && !isDiskStalled && !SkipsCampaign())
+        if (MayCampaign && !isDiskStalled && !IsYielding && !SkipsCampaign())
         {
             BecomePreCandidate();
             return;

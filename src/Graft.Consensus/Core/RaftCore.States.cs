@@ -86,10 +86,11 @@ public sealed partial class RaftCore
     // second campaign, because it may be the only node that can win.
     private bool SkipsCampaign()
     {
-        bool isPoorLeader = IsHalted || _stateLag.IsFar(_now, _options.ElectionTimeout);
-        _hasGivenWay = !_hasGivenWay && isPoorLeader && HasOtherCandidates();
+        _hasGivenWay = !_hasGivenWay && IsPoorLeader && HasOtherCandidates();
         return _hasGivenWay;
     }
+
+    private bool IsPoorLeader => IsHalted || _stateLag.IsFar(_now, _options.ElectionTimeout);
 
     private bool HasOtherCandidates()
     {

@@ -239,6 +239,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _core.LimitLease(_services.Clock.CountsSuspend ? _services.Peers.ShortestTimeout : TimeSpan.Zero);
         _core.ReportApplied(_apply.Applied, now);
         _core.SetHalted(_apply.Halted is not null, now);
+        _settings.Elections?.Consider(Id, this, _core, now);
         _core.Tick(now);
         _core.FenceFailedTransfer(now);
         _log.FollowCore();
@@ -473,6 +474,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _leadership.Outage.NextDeadline,
             _poison.NextDeadline,
             _repair.Damage.NextDeadline,
+            _settings.Elections?.NextDeadline(Id) ?? Instant.Never,
         ];
         Instant deadline = Instant.Never;
         foreach (Instant each in next)
@@ -491,6 +493,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
     {
         _members.FollowCore();
         _settings.Successors?.Update(Id, _core);
+        _settings.Elections?.Publish(Id, _core);
         bool isRestoring = _apply.IsRestoring || _core.IsReceivingSnapshot;
         if (_view.Update(_core, _apply.Applied, _members.RemovedAt, isRestoring) is { } before)
         {

@@ -51,6 +51,9 @@ internal sealed record GroupSettings
     /// <summary>The members' progress in the node's dependent group, or null if the node has no such group.</summary>
     internal SuccessorRanks? Successors { get; init; }
 
+    /// <summary>Links the elections of the default and dependent groups. Null without a dependent group.</summary>
+    internal LinkedElections? Elections { get; init; }
+
     /// <summary>Set if this node has bootstrapped a cluster that was still forming at the node's start.</summary>
     internal FormationGate? Formation { get; init; }
 

@@ -508,6 +508,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             Formation = _maintenance.Startup.Formation is { IsForming: true } formation ? formation : null,
             OutageTimeout = _options.OutagePatience,
             Successors = _options.DependentGroup is { } dependent ? new SuccessorRanks(dependent) : null,
+            Elections = _options.DependentGroup is { } id ? new LinkedElections(id, _options.ElectionTimeout) : null,
         };
 
         _joiner.Bootstrap();
