@@ -28,6 +28,9 @@ internal sealed class HealthMonitor(
     // Limited, because some applications pass their check only after a user has completed a setup page.
     private static readonly TimeSpan WarmUpMax = TimeSpan.FromSeconds(15);
 
+    // Limited, because a background writer on a slow link could otherwise hide a broken application forever.
+    private static readonly TimeSpan ExcusedMax = TimeSpan.FromMinutes(30);
+
     private long _passedAt = time.GetTimestamp();
     private long _judgedAt = time.GetTimestamp();
     private TimeSpan _excused;
@@ -100,7 +103,7 @@ internal sealed class HealthMonitor(
             return null;
         }
 
-        if (isDelayed)
+        if (isDelayed && _excused < ExcusedMax)
         {
             _excused += interval;
             return null;

@@ -135,10 +135,19 @@ public sealed class ProgramHealthTests
         using (_delays.Begin())
         {
             _clock.Advance(2);
-            Assert.Null(SecondsUntilUnhealthy(monitor));
+            Assert.Null(SecondsUntilUnhealthy(monitor, limit: 600));
         }
 
         Assert.Equal(seconds, SecondsUntilUnhealthy(monitor));
+    }
+
+    [Fact]
+    public void Delays_excuse_failed_probes_for_at_most_half_an_hour()
+    {
+        HealthMonitor monitor = Monitor(grace: 300);
+        using ApplicationDelays.Wait wait = _delays.Begin();
+
+        Assert.Equal(1800 + 300, SecondsUntilUnhealthy(monitor));
     }
 
     [Theory]
@@ -204,9 +213,9 @@ public sealed class ProgramHealthTests
             HasCommands = () => hasCommands,
         };
 
-    private int? SecondsUntilUnhealthy(HealthMonitor monitor)
+    private int? SecondsUntilUnhealthy(HealthMonitor monitor, int limit = 3600)
     {
-        for (int seconds = 0; seconds < 3600; seconds += 2)
+        for (int seconds = 0; seconds < limit; seconds += 2)
         {
             if (monitor.Judge(Problem) is not null)
             {
