@@ -8,9 +8,10 @@ internal static partial class Planted
 {
     internal const bool BarrierSkipped = Id == nameof(BarrierSkipped); // commits don't wait for files
     internal const bool BarrierSkipsDrain = Id == nameof(BarrierSkipsDrain); // the barrier ignores queued events
-    internal const bool BarrierTrustsCloseEvent = Id == nameof(BarrierTrustsCloseEvent); // no event means still open
+    internal const bool NoSecondDrain = Id == nameof(NoSecondDrain); // a capture ignores changes during its reads
+    internal const bool OpenFileSkipped = Id == nameof(OpenFileSkipped); // a write counts only after a close
     internal const bool PromotedBeforeSent = Id == nameof(PromotedBeforeSent); // a renamed database has no copy
-    internal const bool RenameNotFollowed = Id == nameof(RenameNotFollowed); // a renamed file leaves the barrier
+    internal const bool PublicationSplit = Id == nameof(PublicationSplit); // names change before contents do
     internal const bool ScanBeforeWatch = Id == nameof(ScanBeforeWatch); // a new directory is watched too late
     internal const bool UnknownFileOverwritten = Id == nameof(UnknownFileOverwritten); // the mirror keeps no copy
 }

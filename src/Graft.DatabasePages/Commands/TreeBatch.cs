@@ -47,6 +47,10 @@ internal sealed class TreeBatch(int commandBytesMax)
     internal int WriteBytesAvailable =>
         Count == OperationsMax ? 0 : Math.Max(0, _bytesMax - Length - WriteHeadBytes) / BlockBytes * BlockBytes;
 
+    /// <summary>Returns whether all operations of another batch can be added.</summary>
+    internal bool HasRoomFor(TreeBatch other) =>
+        Count + other.Count <= OperationsMax && Length + other.Length <= _bytesMax;
+
     /// <summary>
     /// Creates a directory, replacing any other kind of entry, or sets the attributes and flag of an existing one.
     /// </summary>

@@ -20,6 +20,9 @@ internal interface ITreeReader
     /// <summary>Looks up an entry. The empty path has none.</summary>
     bool TryFind(TreePath path, out TreeEntry entry);
 
+    /// <summary>Returns the path of the entry with an ID, or null unless that entry has the given version.</summary>
+    TreePath? FindPath(int id, ulong version);
+
     /// <summary>
     /// Lists a directory in the byte order of its names, or the roots for the empty path. Other paths have no entries.
     /// </summary>

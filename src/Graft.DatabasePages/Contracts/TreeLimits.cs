@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Graft.DatabasePages;
 
 /// <summary>
@@ -15,4 +17,18 @@ internal sealed record TreeLimits
 
     /// <summary>The size of one file or database, and the total size of all stored blocks.</summary>
     internal long BytesMax { get; init; } = 1L << 40;
+
+    internal string DescribeTooMany(TreePath path) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"'{path}' can't be stored, because the limit of {EntriesMax:N0} replicated files and "
+                + $"directories is reached. Delete files, or skip some with --exclude."
+        );
+
+    internal string DescribeTooLarge() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"The replicated files would exceed the limit of {BytesMax:N0} bytes. Delete files, or skip some "
+                + $"with --exclude."
+        );
 }

@@ -5,102 +5,34 @@ namespace Graft.DatabasePages;
 /// No operation that changes the tree is sent before all earlier ones have succeeded. After an exception, call
 /// <see cref="AbortAsync"/>.
 /// </remarks>
-internal sealed class BatchSender(PageRun run, SyncContext context)
+internal sealed class BatchSender(PageRun run)
 {
     private const int BatchBytes = 1 << 20;
     private const int BytesInFlightMax = 8 << 20;
-    private const int UnappliedPathsMax = 8192;
+    private const int BufferedBytesMax = 64 << 20;
 
-    // An upper bound for the size of an operation without its paths.
-    private const int OperationBytesMax = 64;
-
-    private readonly Queue<Batch> _inFlight = new();
-
-    // The paths that unapplied operations replace or remove, and the directories that they create.
-    private readonly HashSet<TreePath> _changed = [];
-    private readonly HashSet<TreePath> _created = [];
+    private readonly Queue<(Task<BatchOutcome> Outcome, int Bytes, List<TreePath> Paths)> _inFlight = new();
 
     // The uploads that may have blocks in the tree and aren't published yet.
     private readonly HashSet<ulong> _uploads = [];
-    private Batch _batch = new(run.NewBatch());
+    private readonly TreeBatch _batch = run.NewBatch();
+    private readonly TreeBatch _trial = run.NewBatch();
+
+    // The path of each operation in the batch, for messages.
+    private List<TreePath> _paths = [];
+    private bool _changesTree;
     private long _bytesInFlight;
 
     /// <summary>The number of bytes of file contents that have been added.</summary>
     internal long StagedBytes { get; private set; }
 
-    /// <summary>The changes that are kept back until <see cref="ReleaseAsync"/>. Their contents are staged.</summary>
-    internal HeldChanges Held { get; private set; } = new();
-
-    /// <summary>Waits until the replica shows all earlier operations that affect a path.</summary>
-    internal ValueTask SettleAsync(TreePath path)
-    {
-        bool isAffected = _changed.Count + _created.Count > UnappliedPathsMax;
-        for (; !isAffected && !path.IsEmpty; path = path.Parent)
-        {
-            isAffected = _changed.Contains(path);
-        }
-
-        return isAffected ? FlushAsync() : default;
-    }
-
-    /// <summary>Returns whether a settled path is a directory after the operations that aren't held.</summary>
-    internal bool IsDirectory(TreePath path) =>
-        _created.Contains(path)
-        || (context.Tree.TryFind(path, out TreeEntry entry) && entry.Kind == TreeEntryKind.Directory);
-
-    internal async ValueTask AddDirectoryAsync(TreePath path, EntryAttributes attributes, bool isIncomplete = false)
-    {
-        await AddAsync(path, batch => batch.TryAddDirectory(path, attributes, isIncomplete));
-        (Held.Current is null ? _created : Held.Directories).Add(path);
-    }
-
-    /// <summary>Creates the missing directories above a settled path.</summary>
-    internal async ValueTask AddParentsAsync(TreePath path)
-    {
-        // A directory that has been renamed since gets its attributes from its own dirty path.
-        const ushort DefaultMode = 0x1ED;
-        if (!path.Parent.IsEmpty && !IsDirectory(path.Parent) && !Held.Directories.Contains(path.Parent))
-        {
-            await AddParentsAsync(path.Parent);
-            LocalStatus status = context.Local.Stat(path.Parent);
-            await AddDirectoryAsync(
-                path.Parent,
-                status.Kind == LocalKind.Directory ? status.Attributes : new EntryAttributes(DefaultMode, 0, 0, 0)
-            );
-        }
-    }
-
-    internal ValueTask AddAttributesAsync(TreePath path, EntryAttributes attributes) =>
-        AddAsync(path, batch => batch.TryAddAttributes(path, attributes));
-
-    internal async ValueTask AddLinkAsync(TreePath path, EntryAttributes attributes, byte[] target)
-    {
-        await AddAsync(path, batch => batch.TryAddLink(path, attributes, target));
-        (Held.Current is null ? _changed : Held.Files).Add(path);
-    }
-
-    internal async ValueTask AddMoveAsync(TreePath from, TreePath to)
-    {
-        await AddAsync(to, batch => batch.TryAddMove(from, to));
-        _changed.Add(from);
-        _changed.Add(to);
-    }
-
-    internal async ValueTask AddDeleteAsync(TreePath path)
-    {
-        await AddAsync(path, batch => batch.TryAddDelete(path));
-        _changed.Add(path);
-    }
+    /// <summary>Whether blocks wait in memory, so that a paused application doesn't wait for the network.</summary>
+    internal bool IsBuffering { get; set; }
 
     internal ulong BeginUpload()
     {
         ulong upload = run.NextUpload();
         _uploads.Add(upload);
-        if (Held.Current is { } change)
-        {
-            change.Upload = upload;
-        }
-
         return upload;
     }
 
@@ -110,72 +42,88 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         StagedBytes += bytes.Length;
         while (!bytes.IsEmpty)
         {
-            if (_batch.Operations.Length >= BatchBytes || _batch.Operations.WriteBytesAvailable == 0)
+            if (_batch.Length >= BatchBytes || _batch.WriteBytesAvailable == 0)
             {
                 await SendAsync();
+                await (IsBuffering && _bytesInFlight >= BytesInFlightMax ? AddFenceAsync(path) : default);
             }
 
-            int length = Math.Min(bytes.Length, Math.Max(TreeBatch.BlockBytes, _batch.Operations.WriteBytesAvailable));
-            if (!_batch.Operations.TryAddWrite(upload, (uint)(offset / TreeBatch.BlockBytes), bytes.Span[..length]))
+            int length = Math.Min(bytes.Length, Math.Max(TreeBatch.BlockBytes, _batch.WriteBytesAvailable));
+            if (!_batch.TryAddWrite(upload, (uint)(offset / TreeBatch.BlockBytes), bytes.Span[..length]))
             {
                 throw TooLarge(path);
             }
 
-            _batch.Paths.Add(path);
+            _paths.Add(path);
             (offset, bytes) = (offset + length, bytes[length..]);
         }
     }
 
-    internal async ValueTask AddPublishAsync(TreePath path, EntryAttributes attributes, FileDelta file)
+    /// <summary>Orders later writes after earlier ones, which they may overwrite.</summary>
+    /// <remarks>Only batches without any other operation can overtake each other, and no upload has number 0.</remarks>
+    internal ValueTask AddFenceAsync(TreePath path) => AppendAsync(new(path, static batch => batch.TryAddDiscard(0)));
+
+    /// <summary>Applies operations in as many log entries as they need.</summary>
+    internal async ValueTask ApplyAsync(IEnumerable<PlannedOperation> operations)
     {
-        await AddAsync(path, batch =>
-            batch.TryAddPublish(path, attributes, file.Size, file.Upload, file.Blocks, file.BaseVersion)
-        );
-        (Held.Current is null ? _changed : Held.Files).Add(path);
-        WhenApplied(() => _uploads.Remove(file.Upload));
-    }
-
-    internal async ValueTask AddDiscardAsync(TreePath path, ulong upload)
-    {
-        if (upload != 0)
+        foreach (PlannedOperation operation in operations)
         {
-            await AddAsync(path, batch => batch.TryAddDiscard(upload));
-            WhenApplied(() => _uploads.Remove(upload));
-        }
-    }
-
-    /// <summary>Reserves batch space, so that a file's change and its move share one log entry.</summary>
-    internal ValueTask ReserveAsync(TreePath from, TreePath to) =>
-        _batch.Operations.WriteBytesAvailable < (2 * (from.Bytes.Length + OperationBytesMax)) + to.Bytes.Length
-        || _batch.Operations.Length >= BatchBytes - (4 * TreePath.BytesMax)
-            ? SendAsync()
-            : default;
-
-    /// <summary>Runs an action once the replica shows all operations that have been added.</summary>
-    internal void WhenApplied(Action action) => (Held.Current?.Actions ?? _batch.Actions).Add(action);
-
-    /// <summary>Applies or drops the held changes, and waits until all operations are applied.</summary>
-    /// <remarks>The changes are staged in as many batches as they need, and then applied in one log entry.</remarks>
-    /// <param name="displacedAtMax">The changes for later displacements are dropped.</param>
-    internal async ValueTask ReleaseAsync(long displacedAtMax)
-    {
-        await FlushAsync();
-        List<HeldChange> changes = Held.All;
-        if (changes.Count == 0)
-        {
-            return;
-        }
-
-        Held = new HeldChanges();
-        List<HeldChange> applied = changes.FindAll(change => change.DisplacedAt <= displacedAtMax);
-        await AddAtomicAsync([.. applied.SelectMany(static change => change.Operations)]);
-        _batch.Actions.AddRange(applied.SelectMany(static change => change.Actions));
-        foreach (HeldChange change in changes.Where(change => change.DisplacedAt > displacedAtMax))
-        {
-            await AddDiscardAsync(change.Entry.Path, change.Upload);
+            await AppendAsync(operation);
+            _changesTree = true;
         }
 
         await FlushAsync();
+    }
+
+    /// <summary>Returns whether operations that can't be deferred fit into the log entry of a publication.</summary>
+    internal bool CanPublish(List<PlannedOperation> structure) =>
+        TryEncode(structure) && _trial.TryAddApplyDeferred(0, 0);
+
+    /// <summary>Applies operations in one log entry.</summary>
+    /// <param name="structure">The first operations, which must pass <see cref="CanPublish"/>.</param>
+    /// <param name="contents">Any number of operations that can be deferred.</param>
+    /// <param name="published">The uploads that the operations consume.</param>
+    /// <param name="kept">The uploads that a later publication needs. All others are discarded.</param>
+    internal async ValueTask PublishAsync(
+        List<PlannedOperation> structure,
+        List<PlannedOperation> contents,
+        IEnumerable<ulong> published,
+        HashSet<ulong> kept
+    )
+    {
+        contents =
+        [
+            .. contents,
+            .. _uploads
+                .Except(published)
+                .Except(kept)
+                .Select(static upload => new PlannedOperation(default, batch => batch.TryAddDiscard(upload))),
+        ];
+        if (Planted.PublicationSplit)
+        {
+            await ApplyAsync(structure);
+            structure = [];
+        }
+
+        List<PlannedOperation> entry = [.. structure, .. contents];
+        if (!TryEncode(entry))
+        {
+            entry = [.. structure, await DeferAsync(contents)];
+        }
+        else if (!_batch.HasRoomFor(_trial))
+        {
+            await SendAsync();
+        }
+
+        foreach (PlannedOperation operation in entry)
+        {
+            _paths.Add(operation.TryAdd(_batch) ? operation.Path : throw TooLarge(operation.Path));
+        }
+
+        _changesTree = true;
+        await FlushAsync();
+        _uploads.IntersectWith(kept);
+        _uploads.TrimExcess();
     }
 
     /// <summary>Waits until all operations are applied.</summary>
@@ -187,22 +135,18 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
         {
             await ReceiveAsync();
         }
-
-        _changed.Clear();
-        _created.Clear();
     }
 
-    /// <summary>Drops the unsent and held operations, and frees the blocks of unfinished uploads.</summary>
+    /// <summary>Drops the unsent operations, and frees the blocks of all uploads.</summary>
     internal async ValueTask AbortAsync()
     {
-        while (_inFlight.TryDequeue(out Batch? sent))
+        while (_inFlight.Count > 0)
         {
-            await sent.Outcome!;
+            await _inFlight.Dequeue().Outcome;
         }
 
-        (_batch, _bytesInFlight, Held) = (new Batch(run.NewBatch()), 0, new HeldChanges());
-        _changed.Clear();
-        _created.Clear();
+        _batch.Clear();
+        (_paths, _bytesInFlight, _changesTree) = ([], 0, false);
         while (_uploads.Count > 0)
         {
             TreeBatch discards = run.NewBatch();
@@ -219,17 +163,18 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
     private static BatchRefusedException TooLarge(TreePath path) =>
         new(path, "The operation exceeds the maximum size of a command.");
 
-    // The current batch must be empty.
-    private async ValueTask AddAtomicAsync(List<(TreePath Path, Func<TreeBatch, bool> TryAdd)> operations)
+    private bool TryEncode(List<PlannedOperation> operations)
     {
-        if (operations.Count <= 1)
-        {
-            await (operations is [var only] ? AddAsync(only.Path, only.TryAdd) : default);
-            return;
-        }
+        _trial.Clear();
+        return operations.TrueForAll(operation => operation.TryAdd(_trial));
+    }
 
+    // Stages operations, and returns the one that applies them. Leaves the batch empty.
+    private async ValueTask<PlannedOperation> DeferAsync(List<PlannedOperation> operations)
+    {
+        await SendAsync();
         (ulong upload, int batches) = (BeginUpload(), 0);
-        TreeBatch deferred = _batch.Operations.NewDeferred();
+        TreeBatch deferred = _batch.NewDeferred();
         for (int next = 0; next < operations.Count; batches++)
         {
             TreePath first = operations[next].Path;
@@ -238,100 +183,73 @@ internal sealed class BatchSender(PageRun run, SyncContext context)
                 next++;
             }
 
-            await AddAsync(first, batch => deferred.Count > 0 && batch.TryAddDefer(upload, deferred));
+            await AppendAsync(new(first, batch => deferred.Count > 0 && batch.TryAddDefer(upload, deferred)));
             await SendAsync();
             deferred.Clear();
         }
 
-        await AddAsync(operations[0].Path, batch => batch.TryAddApplyDeferred(upload, batches));
-        WhenApplied(() => _uploads.Remove(upload));
+        return new(operations[0].Path, batch => batch.TryAddApplyDeferred(upload, batches));
     }
 
-    private async ValueTask AddAsync(TreePath path, Func<TreeBatch, bool> tryAdd)
+    private async ValueTask AppendAsync(PlannedOperation operation)
     {
-        if (Held.Current is { } change)
-        {
-            change.Operations.Add((path, tryAdd));
-            return;
-        }
-
-        if (_batch.Operations.Length >= BatchBytes || !tryAdd(_batch.Operations))
+        if (_batch.Length >= BatchBytes || !operation.TryAdd(_batch))
         {
             await SendAsync();
-            if (!tryAdd(_batch.Operations))
+            if (!operation.TryAdd(_batch))
             {
-                throw TooLarge(path);
+                throw TooLarge(operation.Path);
             }
         }
 
-        _batch.Paths.Add(path);
+        _paths.Add(operation.Path);
     }
 
     private async ValueTask SendAsync()
     {
-        while (_inFlight.Count > 0 && (!_batch.Operations.HasOnlyWrites || _bytesInFlight >= BytesInFlightMax))
+        while (
+            _inFlight.Count > 0
+            && (_changesTree || _bytesInFlight >= (IsBuffering ? BufferedBytesMax : BytesInFlightMax))
+        )
         {
             await ReceiveAsync();
         }
 
-        (Batch batch, _batch) = (_batch, new Batch(_batch.Operations));
-        batch.Outcome =
-            batch.Operations.Count > 0
-                ? run.SendAsync(batch.Operations).AsTask()
-                : Task.FromResult(new BatchOutcome(PageOutcome.Done, 0, "", 0));
-        _bytesInFlight += batch.Bytes = batch.Operations.Length;
-        _inFlight.Enqueue(batch);
+        if (_batch.Count > 0)
+        {
+            _inFlight.Enqueue((run.SendAsync(_batch).AsTask(), _batch.Length, _paths));
+            _bytesInFlight += _batch.Length;
+        }
 
         // The operations are encoded by now. A new buffer for each batch would fill the large object heap.
-        batch.Operations.Clear();
+        _batch.Clear();
+        (_paths, _changesTree) = ([], false);
     }
 
     private async ValueTask ReceiveAsync()
     {
-        Batch batch = _inFlight.Dequeue();
-        _bytesInFlight -= batch.Bytes;
-        BatchOutcome outcome = await batch.Outcome!;
+        (Task<BatchOutcome> sent, int bytes, List<TreePath> paths) = _inFlight.Dequeue();
+        _bytesInFlight -= bytes;
+        BatchOutcome outcome = await sent;
         if (outcome.Outcome != PageOutcome.Done)
         {
-            throw new BatchRefusedException(
-                batch.Paths[Math.Min(outcome.Position, batch.Paths.Count - 1)],
-                outcome.Reason
-            )
+            throw new BatchRefusedException(paths[Math.Min(outcome.Position, paths.Count - 1)], outcome.Reason)
             {
                 IsRunOver = outcome.Outcome == PageOutcome.RunIsOver,
+                IsPartial = outcome.Index != 0,
             };
         }
-
-        batch.Actions.ForEach(static action => action());
-    }
-
-    private sealed class Batch(TreeBatch operations)
-    {
-        /// <summary>The operations, until the batch is sent.</summary>
-        internal TreeBatch Operations => operations;
-
-        internal int Bytes { get; set; }
-
-        /// <summary>The path of each operation, for messages.</summary>
-        internal List<TreePath> Paths { get; } = [];
-
-        internal List<Action> Actions { get; } = [];
-
-        internal Task<BatchOutcome>? Outcome { get; set; }
     }
 }
-
-/// <summary>The blocks in which a local file differs from the tree's.</summary>
-/// <param name="Upload">The upload, or 0 if no block differs.</param>
-/// <param name="Blocks">The number of blocks in the upload.</param>
-/// <param name="Size">The length to publish.</param>
-/// <param name="BaseVersion">The version that the blocks patch, or 0 if the tree has no ordinary file there.</param>
-internal readonly record struct FileDelta(ulong Upload, uint Blocks, long Size, ulong BaseVersion);
 
 /// <summary>Thrown when the cluster doesn't apply an operation on the tree.</summary>
 internal sealed class BatchRefusedException(TreePath path, string reason) : Exception(reason)
 {
+    /// <summary>The path of the operation, which is empty if it has none.</summary>
     internal TreePath Path => path;
 
     internal bool IsRunOver { get; init; }
+
+    /// <summary>Whether the batch is in the log, so that its earlier operations were applied.</summary>
+    internal bool IsPartial { get; init; }
 }

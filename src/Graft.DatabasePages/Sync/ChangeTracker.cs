@@ -2,61 +2,49 @@ namespace Graft.DatabasePages;
 
 /// <summary>Tracks the paths that may differ from the tree during one run. Thread-safe.</summary>
 /// <remarks>
-/// Three namespaces are involved: the file system is ahead of the events that have been processed, and those are ahead
-/// of the tree by the pending moves. Dirty paths and watches use the middle one. A reader therefore calls
-/// <see cref="Observe"/>, opens the file, and then calls <see cref="Check"/> to learn whether a rename intervened.
+/// A path stays dirty until a publication includes its last change. A round calls <see cref="Take"/>, reads the paths,
+/// and repeats that until <see cref="FindDisturbance"/> shows that nothing changed while it was reading.
 /// </remarks>
 internal sealed partial class ChangeTracker : IDisposable
 {
     // The time for which changes accumulate before a background round.
     private static readonly TimeSpan BackgroundDelay = TimeSpan.FromMilliseconds(200);
-
-    // Deletions by outside processes wait for this pause, so that an rm -rf of a root is recognized before it spreads.
-    private static readonly TimeSpan DeletionPause = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan DeletionDelayMax = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly SyncContext _context;
     private readonly DirectoryWatches _watches;
-    private readonly OpenWriters _writers;
+    private readonly DelayedDeletions _deletions;
     private readonly Dictionary<TreePath, DirtyPath> _dirty = [];
-    private readonly Queue<DirtyPath> _scans = new();
-    private readonly List<PendingMove> _moves = [];
-    private readonly HashSet<TreePath> _databases;
-    private readonly Func<TreePath, bool> _isDatabase;
+
+    // The paths that have changed since the last take, and the numbers of the files that got a hard link.
+    private HashSet<TreePath> _fresh = [];
+    private HashSet<int> _linked = [];
     private long _sequence;
+    private long _namesChangedAt;
+    private (long Sequence, long TimeNs) _taken;
 
-    // The sequence number of the last loss of events.
-    private long _resetAt;
-
-    // The timestamp of the first change since the last cut.
+    // The timestamp of the first change since the last take.
     private long? _changedSince;
     private long _lastExpiry;
-    private bool _hasDeferred;
     private long _settledNs;
 
     internal ChangeTracker(SyncContext context)
     {
         _context = context;
         _watches = new DirectoryWatches(context.Local.CreateWatcher(), context.Time);
-        _writers = new OpenWriters(context, path => Require(path));
-        _databases =
-        [
-            .. context
-                .Tree.ListDatabases()
-                .Where(database => !context.IsExcluded(database, false))
-                .Except(context.NewerDatabases),
-        ];
-        _isDatabase = _databases.Contains;
+        _deletions = new DelayedDeletions(context.Time, path => MarkName(path));
+        Databases = new TrackedDatabases(context);
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
-
-        // The application hasn't started, so it has moved nothing.
-        _displaced.Resolve(_sequence);
     }
 
-    /// <summary>A time before which all changes have been replicated, except those of large open files.</summary>
+    internal TrackedDatabases Databases { get; }
+
+    /// <summary>The sequence number up to which all changes are in the tree.</summary>
+    internal long PublishedAt { get; private set; }
+
+    /// <summary>A time before which all changes have been replicated.</summary>
     internal long SettledNs => Volatile.Read(ref _settledNs);
 
     /// <summary>Whether some directories have no watch, and must be scanned before each commit.</summary>
@@ -67,6 +55,18 @@ internal sealed partial class ChangeTracker : IDisposable
             lock (_gate)
             {
                 return _watches.HasUnwatched;
+            }
+        }
+    }
+
+    /// <inheritdoc cref="LinkedFiles.IsIncomplete"/>
+    internal bool HasUnwatchedLinks
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _watches.Links.IsIncomplete;
             }
         }
     }
@@ -91,7 +91,7 @@ internal sealed partial class ChangeTracker : IDisposable
             lock (_gate)
             {
                 Drain();
-                return _hasDeferred && _dirty.Values.Any(static entry => entry.DeferredSince is not null);
+                return !_deletions.IsEmpty;
             }
         }
     }
@@ -114,15 +114,7 @@ internal sealed partial class ChangeTracker : IDisposable
                 Drain();
             }
 
-            foreach (DirtyPath entry in _dirty.Values)
-            {
-                if (entry.DeferredSince is null && !IsExempt(entry))
-                {
-                    return false;
-                }
-            }
-
-            return !_watches.HasUnwatched && _displaced.Count == 0;
+            return _dirty.Count == 0 && !_watches.HasUnwatched;
         }
     }
 
@@ -135,11 +127,11 @@ internal sealed partial class ChangeTracker : IDisposable
             if (_context.Time.GetElapsedTime(_lastExpiry) >= ExpiryInterval)
             {
                 _lastExpiry = _context.Time.GetTimestamp();
-                ExpireRemovals();
-                ReleaseDeferred(isForced: false);
+                _deletions.Expire();
                 if (_dirty.Count == 0)
                 {
                     _watches.Links.ExpireHints(TimeSpan.Zero);
+                    _linked.Clear();
                 }
             }
 
@@ -152,145 +144,180 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Schedules the scans of the directories that have no watch.</summary>
-    internal void BeginPass()
+    /// <summary>Includes the outside deletions in the next round.</summary>
+    internal void ReleaseDeletions()
     {
         lock (_gate)
         {
             Drain();
-            foreach (TreePath directory in _watches.TakeUnwatched())
-            {
-                // Any file may have left the directory. A later time would keep the round from ever resolving that.
-                RequestScan(_displaced.Find(directory) == 0 ? Displace(directory) : Require(directory));
-            }
+            _deletions.ReleaseAll();
         }
     }
 
     /// <summary>
-    /// Includes the outside deletions in the next round, and the files of which only tails were sent.
+    /// Returns the paths that may have changed since the previous call, and the numbers of the files that were linked.
     /// </summary>
-    internal void BeginFlush()
+    internal ((TreePath Path, bool NeedsScan)[] Paths, HashSet<int> Linked) Take()
     {
         lock (_gate)
         {
+            long nowNs = _context.NowNs;
             Drain();
-            ReleaseDeferred(isForced: true);
-            Array.ForEach(_writers.ListAppendOnly(), MarkForComparison);
+            Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
+            (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
+            HashSet<int> linked = _linked;
+            (_fresh, _linked, _taken, _changedSince) = ([], [], (_sequence, nowNs), null);
+            return (paths, linked);
         }
     }
 
-    /// <summary>Returns the next directory to scan, or otherwise all paths that are dirty at this instant.</summary>
-    /// <remarks>With no scan outstanding, every file is either in the tree or has a dirty path.</remarks>
-    internal (DirtyPath? Scan, Cut? Cut) ScanOrCut()
+    /// <summary>Processes events, and returns what has changed since the last take.</summary>
+    internal Disturbance FindDisturbance()
     {
         lock (_gate)
         {
-            Drain();
-            while (_scans.TryDequeue(out DirtyPath? directory))
+            if (!Planted.NoSecondDrain)
             {
-                if (directory is { IsRetired: false, NeedsScan: true })
+                Drain();
+            }
+
+            return _namesChangedAt > _taken.Sequence ? Disturbance.Names
+                : _fresh.Count + _linked.Count > 0 ? Disturbance.Contents
+                : Disturbance.None;
+        }
+    }
+
+    /// <summary>Records that the tree has all changes up to the last take.</summary>
+    internal void Confirm()
+    {
+        lock (_gate)
+        {
+            PublishedAt = _taken.Sequence;
+            foreach (TreePath path in _dirty.Keys)
+            {
+                if (!_fresh.Contains(path))
                 {
-                    return (directory, null);
+                    _dirty.Remove(path);
+                    _deletions.Independent.Remove(path);
                 }
             }
 
-            // Checking a file's descriptors can require the file, which advances the sequence number.
-            var cut = new Cut(0, [], []);
-            foreach (DirtyPath entry in _dirty.Values.Where(static entry => entry.DeferredSince is null))
+            _watches.Links.ExpireHints(
+                TimeSpan.FromTicks((_context.NowNs - _taken.TimeNs) / TimeSpan.NanosecondsPerTick)
+            );
+            _settledNs = Math.Max(_settledNs, _taken.TimeNs - SyncContext.TimestampErrorNs);
+            if (_dirty.Capacity > 256 + (4 * _dirty.Count))
             {
-                entry.CutFileCreatedAt = entry.CreatedAt;
-                if (entry.RequiredAt > entry.SyncedAt)
-                {
-                    _writers.Prepare(entry);
-                }
-
-                if (IsExempt(entry))
-                {
-                    cut.Open.Add(entry);
-                }
-                else
-                {
-                    cut.Required.Add((entry, entry.Path));
-                }
+                _dirty.TrimExcess();
             }
+        }
+    }
 
-            _changedSince = null;
-            return (null, cut with { Sequence = _sequence });
+    /// <summary>Makes the next take return all unpublished changes again.</summary>
+    /// <param name="scansAll">Whether any path of the tree may be wrong.</param>
+    internal void Rewind(bool scansAll)
+    {
+        lock (_gate)
+        {
+            _fresh.UnionWith(_dirty.Keys);
+            _taken.Sequence = PublishedAt;
+            if (scansAll)
+            {
+                Reset();
+            }
+        }
+    }
+
+    internal Observation Observe(TreePath path, bool isScanned)
+    {
+        lock (_gate)
+        {
+            return new Observation(_dirty.GetValueOrDefault(path), _sequence, isScanned);
         }
     }
 
     /// <summary>Watches a directory that is about to be listed.</summary>
-    /// <returns>Null if the directory has moved, and is scheduled again.</returns>
-    internal Observation? Watch(DirtyPath directory)
+    /// <returns>False if the directory may have moved since the last take, so that another scan will follow.</returns>
+    internal bool TryWatch(TreePath directory, out bool isUnwatched)
     {
         lock (_gate)
         {
-            // The scan must count as later than any earlier confirmation of the directory.
-            _sequence++;
-            Observation seen = Describe(directory);
-            int watch = IsIgnored(seen.Path, isDirectory: true) ? IFileWatcher.Missing : _watches.Watch(seen.Path);
-            if (!IsScanValid(seen))
-            {
-                return null;
-            }
-
-            _watches.Bind(watch, seen.Path);
-            return seen;
+            int watch = _watches.Watch(directory);
+            Drain();
+            bool isInPlace = !NeedsScan(directory, _taken.Sequence);
+            _watches.Bind(isInPlace ? watch : IFileWatcher.Missing, directory);
+            isUnwatched = _watches.IsUnwatched(directory);
+            return isInPlace;
         }
     }
 
-    /// <summary>Marks the subdirectories and changed files that a scan has found.</summary>
-    internal void EndScan(in Observation seen, List<(TreePath Path, LocalStatus Status)> found)
+    /// <summary>
+    /// Watches a file itself if it may be written through another name. Only the thread of the rounds may call this.
+    /// </summary>
+    /// <returns>Whether earlier writes may have had no event for this path.</returns>
+    internal bool WatchIfLinked(TreePath path, in LocalStatus status)
     {
         lock (_gate)
         {
-            if (!IsScanValid(seen))
+            if (status.Kind != LocalKind.File || !_watches.Links.NeedsWatch(status))
             {
-                return;
-            }
-
-            seen.Entry.ScannedAt = seen.Sequence;
-            foreach ((TreePath path, LocalStatus status) in found)
-            {
-                bool mayBeReplaced = _dirty.GetValueOrDefault(path)?.ChangedAt > seen.Sequence;
-                MarkFound(path, status.Kind == LocalKind.Directory, mayBeReplaced ? 0 : status.Inode);
+                return false;
             }
         }
-    }
 
-    /// <summary>Schedules a scan again after it has failed.</summary>
-    internal void RetryScan(DirtyPath directory)
-    {
+        using ILocalFile? file = _context.Local.Open(path, isWritable: false);
+        if (file is null)
+        {
+            return false;
+        }
+
+        ulong inode = file.Stat().Inode;
+        CollectWatches();
         lock (_gate)
         {
-            _scans.Enqueue(directory);
+            Drain();
+            return _watches.Links.Watch(path, inode, file);
         }
     }
 
-    /// <summary>Schedules a comparison of all of a file. Commits wait for it unless the file is open.</summary>
+    /// <summary>Schedules a comparison of all of a file.</summary>
     internal void MarkForComparison(TreePath path)
     {
         lock (_gate)
         {
-            Mark(path).ModifiedAt = _sequence;
-            _writers.MarkUncompared(path);
+            Mark(path, new DirtyPath { ReplacedAt = Next });
         }
     }
 
-    /// <summary>Adds a path that only the tree has to a cut, unless the path is dirty already.</summary>
-    internal DirtyPath? MarkMissing(TreePath path, bool isDirectory, Cut cut)
+    /// <summary>Returns whether the tree must keep a missing path for now.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="isScanned">Whether the event of the deletion may have been missed.</param>
+    internal bool IsDeletionDelayed(TreePath path, bool isScanned)
     {
         lock (_gate)
         {
-            if (_dirty.ContainsKey(path) || IsIgnored(path, isDirectory))
+            // The deletion can be newer than the last take.
+            Drain();
+            if (isScanned && !_dirty.ContainsKey(path))
             {
-                return null;
+                _deletions.Suspect(path);
             }
 
-            DirtyPath entry = Require(path);
-            (entry.ChangedAt, entry.RequiredAt) = (cut.Sequence, cut.Sequence);
-            entry.DeferredSince = _hasDeferred ? _context.Time.GetTimestamp() : null;
-            return _hasDeferred ? null : entry;
+            while (!path.IsEmpty && !_deletions.Contains(path))
+            {
+                path = path.Parent;
+            }
+
+            return !path.IsEmpty;
+        }
+    }
+
+    /// <inheritdoc cref="DelayedDeletions.Independent"/>
+    internal TreePath[] ListIndependentDeletions()
+    {
+        lock (_gate)
+        {
+            return [.. _deletions.Independent];
         }
     }
 
@@ -303,129 +330,15 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
+    /// <summary>Returns whether a change without an event may have left a file's size and times unchanged.</summary>
+    internal bool IsRecent(in LocalStatus status) => status.ChangedNs >= SettledNs;
+
     /// <summary>Returns whether a path is excluded, or belongs to a database.</summary>
     internal bool IsIgnored(TreePath path, bool isDirectory)
     {
         lock (_gate)
         {
-            return _databases.Contains(path)
-                || DatabaseCompanions.IsCompanion(path, _isDatabase)
-                || _context.IsExcluded(path, isDirectory);
-        }
-    }
-
-    internal TreePath[] ListDatabases()
-    {
-        lock (_gate)
-        {
-            return [.. _databases.Where(database => _context.Roots.Contains(database.Root))];
-        }
-    }
-
-    internal bool ContainsDatabase(TreePath directory)
-    {
-        lock (_gate)
-        {
-            return _databases.Any(database => database.IsAtOrBelow(directory));
-        }
-    }
-
-    /// <summary>Returns the state of a dirty path, or null if nothing is left to send.</summary>
-    /// <param name="entry">The dirty path.</param>
-    /// <param name="followsSuccessor">Whether to observe the file that has replaced this one.</param>
-    internal Observation? Observe(DirtyPath entry, bool followsSuccessor)
-    {
-        lock (_gate)
-        {
-            while (followsSuccessor && entry.Successor is { } successor)
-            {
-                entry = successor;
-            }
-
-            return entry.IsRetired ? null : Describe(entry);
-        }
-    }
-
-    /// <param name="seen">The observation.</param>
-    /// <param name="cut">The cut of the current pass.</param>
-    /// <param name="scope">The part of the tree that no pending move may affect.</param>
-    internal ObservationCheck Check(in Observation seen, Cut cut, TreeScope scope)
-    {
-        TreePath path = seen.Path;
-        lock (_gate)
-        {
-            Drain();
-            if (IsStale(cut) || _displaced.Find(seen.Entry.Path) > cut.Sequence)
-            {
-                return ObservationCheck.Lost;
-            }
-
-            bool isRenamed =
-                seen.Entry.IsRetired
-                || seen.Entry.MovedAt > seen.Sequence
-                || (scope != TreeScope.None && _moves.Exists(move => Affects(move, path, scope)));
-            return isRenamed ? ObservationCheck.Renamed : ObservationCheck.Valid;
-        }
-    }
-
-    /// <summary>Returns whether events were lost since a cut.</summary>
-    internal bool IsStale(Cut cut) => Volatile.Read(ref _resetAt) > cut.Sequence;
-
-    internal bool IsUnwatched(TreePath directory)
-    {
-        lock (_gate)
-        {
-            return _watches.IsUnwatched(directory);
-        }
-    }
-
-    /// <summary>Records that the tree has the state that was read after an observation.</summary>
-    /// <param name="seen">The observation.</param>
-    /// <param name="isLarge">Whether the path is a large file.</param>
-    /// <returns>Whether the file was written without being closed, and no writer is known.</returns>
-    internal bool Confirm(in Observation seen, bool isLarge = false)
-    {
-        lock (_gate)
-        {
-            DirtyPath entry = seen.Entry;
-            if (entry.IsRetired)
-            {
-                return false;
-            }
-
-            bool isWritten = entry.WrittenAt > entry.SyncedAt;
-            bool isClosed = entry.ClosedAt > Math.Max(entry.SyncedAt, entry.WrittenAt);
-            (entry.SyncedAt, entry.MarkedNs) = (Math.Max(entry.SyncedAt, seen.Sequence), seen.TimeNs);
-            (entry.StreamedAt, entry.StreamOffset) = (0, 0);
-            RetireIfClean(entry);
-
-            // A later change may have replaced the file, or be an open that the writer's record must outlive.
-            return entry.RequiredAt <= seen.Sequence
-                && !_writers.Retain(entry.Path, isLarge, isClosed)
-                && isWritten
-                && !isClosed;
-        }
-    }
-
-    /// <summary>Records that all required changes from before a time are in the tree.</summary>
-    internal void EndPass(Cut cut, long startedNs)
-    {
-        lock (_gate)
-        {
-            if (IsStale(cut))
-            {
-                return;
-            }
-
-            _watches.Links.ExpireHints(TimeSpan.FromTicks((_context.NowNs - startedNs) / TimeSpan.NanosecondsPerTick));
-            long oldest = _dirty
-                .Values.Where(static entry => entry.StreamedAt == 0)
-                .Aggregate(startedNs, static (time, entry) => Math.Min(time, entry.MarkedNs));
-            _settledNs = Math.Max(_settledNs, oldest - SyncContext.TimestampErrorNs);
-            if (_dirty.Count < 16 && _dirty.Capacity > 4096)
-            {
-                _dirty.TrimExcess();
-            }
+            return Databases.Owns(path) || _context.IsExcluded(path, isDirectory);
         }
     }
 
@@ -437,70 +350,40 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    private static bool Affects(PendingMove move, TreePath path, TreeScope scope) =>
-        scope == TreeScope.Subtree
-            ? path.Overlaps(move.From) || path.Overlaps(move.To)
-            : path.IsAtOrBelow(move.From) || path.IsAtOrBelow(move.To);
-
-    private Observation Describe(DirtyPath entry) =>
-        new(
-            entry,
-            entry.Path,
-            _sequence,
-            _context.NowNs,
-            entry.ModifiedAt > entry.SyncedAt,
-            entry.ClosedAt > entry.SyncedAt,
-            _writers.IsAppendOnly(entry.Path),
-            _databases.Contains(entry.Path),
-            !entry.NeedsScan && entry.ScannedAt > entry.SyncedAt
-        );
-
-    private bool IsExempt(DirtyPath entry) =>
-        entry.RequiredAt <= entry.SyncedAt
-        && entry.PendingMoves == 0
-        && !entry.NeedsScan
-        && (Planted.BarrierTrustsCloseEvent || _writers.IsOpen(entry));
-
-    private bool IsScanValid(in Observation seen)
+    // Returns whether a scan of the path or of a directory above it was requested after a sequence number.
+    private bool NeedsScan(TreePath path, long sequence)
     {
-        Drain();
-        DirtyPath entry = seen.Entry;
-        long disturbedAt = Math.Max(Math.Max(entry.MovedAt, entry.ScanAt), _displaced.Find(entry.Path));
-        if (entry.IsRetired || _resetAt > seen.Sequence || disturbedAt > seen.Sequence)
+        while (!path.IsEmpty && _dirty.GetValueOrDefault(path).ScanAt <= sequence)
         {
-            _scans.Enqueue(entry);
-            return false;
+            path = path.Parent;
         }
 
-        return true;
+        return !path.IsEmpty;
     }
 
-    private void RetireIfClean(DirtyPath entry)
+    // A file with a single name needs no watch once its last writer is gone.
+    private void CollectWatches()
     {
-        if (entry is { IsRetired: false, PendingMoves: 0, NeedsScan: false } && entry.ChangedAt <= entry.SyncedAt)
+        WatchedFile[] files;
+        lock (_gate)
         {
-            entry.IsRetired = true;
-            _dirty.Remove(entry.Path);
-        }
-    }
-
-    private void ReleaseDeferred(bool isForced)
-    {
-        if (!_hasDeferred)
-        {
-            return;
+            files = _watches.Links.ListCollectable();
         }
 
-        DirtyPath[] deferred = [.. _dirty.Values.Where(static entry => entry.DeferredSince is not null)];
-        _hasDeferred =
-            !isForced
-            && deferred.Length > 0
-            && _context.Time.GetElapsedTime(deferred.Max(static entry => entry.DeferredSince!.Value)) < DeletionPause
-            && _context.Time.GetElapsedTime(deferred.Min(static entry => entry.DeferredSince!.Value))
-                < DeletionDelayMax;
-        if (!_hasDeferred)
+        foreach (IGrouping<TreePath, WatchedFile> root in files.Where(HasOneName).GroupBy(static file => file.Root))
         {
-            Array.ForEach(deferred, entry => MarkDeleted(entry.Path));
+            HashSet<ulong> written = [.. _context.Local.ListWritten(root.Key)];
+            lock (_gate)
+            {
+                Drain();
+                foreach (WatchedFile file in root.Where(file => !written.Contains(file.Inode)))
+                {
+                    _watches.Links.Remove(file.Watch);
+                }
+            }
         }
+
+        bool HasOneName(WatchedFile file) =>
+            !file.Paths.Any(path => _context.Local.Stat(path) is { Links: > 1 } status && status.Inode == file.Inode);
     }
 }

@@ -54,6 +54,12 @@ internal sealed class DatabaseUseCheck
         }
     }
 
+    private static bool HasSqliteHeader(ILocalFile file)
+    {
+        Span<byte> header = stackalloc byte[FirstPage.Magic.Length];
+        return file.Read(0, header) == header.Length && header.SequenceEqual(FirstPage.Magic);
+    }
+
     private void Visit(TreePath path, Stack<TreePath> remaining)
     {
         LocalStatus status = _context.Local.Stat(path);
@@ -72,7 +78,7 @@ internal sealed class DatabaseUseCheck
         else if (status is { Kind: LocalKind.File, Size: > 0 } && status.Size % PageBytesMin == 0)
         {
             using ILocalFile? main = _context.Local.Open(path, isWritable: false);
-            if (main is not null && ImportedDatabases.HasSqliteHeader(main))
+            if (main is not null && HasSqliteHeader(main))
             {
                 foreach (TreePath file in DatabaseCompanions.FilesOf(path).Where(static file => file.IsValid))
                 {

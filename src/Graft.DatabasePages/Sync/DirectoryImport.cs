@@ -20,7 +20,7 @@ internal static class DirectoryImport
         CancellationToken cancellation
     )
     {
-        var sender = new BatchSender(run, context);
+        var sender = new BatchSender(run);
         bool isComplete = false;
         context.Manifest.BeginImport();
         try
@@ -31,35 +31,44 @@ internal static class DirectoryImport
                 .. context.Roots.Where(root => context.Tree.TryFind(root, out TreeEntry old) && old.IsDropped),
             ];
             HashSet<TreePath> unseen = dropped.Length > 0 ? UnseenEntries.Find(context, dropped) : [];
-            await MarkRootsAsync(context.Roots.Except(dropped), isIncomplete: true);
+            await sender.ApplyAsync(
+                context.Roots.Except(dropped).Select(root => PutDirectory(root, isIncomplete: true))
+            );
             TreePath[] moved = [.. moves.SelectMany(static move => DatabaseCompanions.FilesOf(move.To))];
             SyncContext imported = context with
             {
                 IsExcluded = (path, isDirectory) =>
                     moved.Contains(path) || unseen.Contains(path) || context.IsExcluded(path, isDirectory),
-                DroppedRoots = dropped,
+
+                // The next import keeps what a failed one has published in a dropped root. A database would be corrupt
+                // with another version's WAL (https://sqlite.org/howtocorrupt.html, sections 1.3 and 1.4).
+                PublishesInParts = dropped.Length == 0,
             };
             var databases = new DatabaseUseCheck(imported, cancellation);
             databases.ThrowIfUsed();
-            using var sync = new DirectorySync(imported with { CheckPass = databases.ThrowIfUsed }, run);
+            using var sync = new DirectorySync(imported with { CheckCapture = databases.ThrowIfUsed }, run);
             if (await sync.FlushAsync(cancellation) is { } failure)
             {
                 throw new IOException(failure);
             }
 
             // The databases move last, so that an import that is abandoned leaves them as they were.
+            List<PlannedOperation> last = [];
             foreach ((TreePath from, TreePath to) in moves)
             {
-                await sender.AddParentsAsync(to);
-                foreach (TreePath file in DatabaseCompanions.FilesOf(to))
-                {
-                    await sender.AddDeleteAsync(file);
-                }
-
-                await sender.AddMoveAsync(from, to);
+                last.AddRange(PutMissing(to.Parent));
+                last.AddRange(
+                    DatabaseCompanions
+                        .FilesOf(to)
+                        .Select(static file => new PlannedOperation(file, batch => batch.TryAddDelete(file)))
+                );
+                last.Add(new(to, batch => batch.TryAddMove(from, to)));
             }
 
-            await MarkRootsAsync(context.Roots, isIncomplete: false);
+            await sender.ApplyAsync([
+                .. last,
+                .. context.Roots.Select(root => PutDirectory(root, isIncomplete: false)),
+            ]);
             isComplete = true;
         }
         catch (BatchRefusedException refused)
@@ -74,14 +83,19 @@ internal static class DirectoryImport
             context.Manifest.EndImport(isComplete);
         }
 
-        async Task MarkRootsAsync(IEnumerable<TreePath> roots, bool isIncomplete)
-        {
-            foreach (TreePath root in roots)
-            {
-                await sender.AddDirectoryAsync(root, context.Local.Stat(root).Attributes, isIncomplete);
-            }
+        PlannedOperation[] PutMissing(TreePath directory) =>
+            directory.IsEmpty
+            || (context.Tree.TryFind(directory, out TreeEntry entry) && entry.Kind == TreeEntryKind.Directory)
+                ? []
+                : [.. PutMissing(directory.Parent), PutDirectory(directory, isIncomplete: false)];
 
-            await sender.FlushAsync();
+        PlannedOperation PutDirectory(TreePath path, bool isIncomplete)
+        {
+            const ushort DefaultMode = 0x1ED;
+            LocalStatus status = context.Local.Stat(path);
+            EntryAttributes attributes =
+                status.Kind == LocalKind.Directory ? status.Attributes : new(DefaultMode, 0, 0, 0);
+            return new(path, batch => batch.TryAddDirectory(path, attributes, isIncomplete));
         }
     }
 }

@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Graft.DatabasePages;
 
 /// <summary>Finds the changes that produced no event. Not thread-safe.</summary>
-internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracker)
+internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracker, FileStager files)
 {
     // The number of names in one step of the periodic scan.
     private const int StepNames = 200;
@@ -15,42 +15,6 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
 
     /// <summary>Whether a periodic scan is in progress.</summary>
     internal bool IsSweeping { get; private set; }
-
-    /// <summary>The directories without a watch that the current pass has listed.</summary>
-    internal UnwatchedListings Unwatched { get; } = new(context);
-
-    /// <summary>Watches and lists a directory, and marks its subdirectories and changed files.</summary>
-    internal void Scan(DirtyPath directory)
-    {
-        // A file that is created after the listing and before the watch would never be noticed (inotify(7)).
-        IReadOnlyList<byte[]>? early = Planted.ScanBeforeWatch ? context.Local.List(directory.Path) : null;
-        if (tracker.Watch(directory) is not { } seen)
-        {
-            return;
-        }
-
-        List<(TreePath Path, LocalStatus Status)> found = [];
-        bool isIgnored = tracker.IsIgnored(seen.Path, isDirectory: true);
-
-        // What the tree has here proves nothing if a pending move is about to take it away or replace it.
-        bool isMoving = tracker.HasPendingMove(seen.Path);
-        HashSet<(TreePath, ulong)>? entries =
-            !isIgnored && tracker.IsUnwatched(seen.Path) ? Unwatched.Add(seen.Path) : null;
-        foreach (byte[] name in (isIgnored ? null : early ?? context.Local.List(seen.Path)) ?? [])
-        {
-            TreePath path = seen.Path.Child(name);
-            LocalStatus status = Examine(path);
-            entries?.Add((path, status.Inode));
-
-            // A file that is missing by now has an event, unless the directory has no watch.
-            if (isMoving || status.Kind == LocalKind.Directory || IsChanged(path, status))
-            {
-                found.Add((path, status));
-            }
-        }
-
-        tracker.EndScan(seen, found);
-    }
 
     /// <summary>
     /// Begins a scan of all roots, which finds writes through memory mappings and new outside hard links.
@@ -92,38 +56,16 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         }
     }
 
-    // A file with several names needs its own watch before its metadata can prove anything.
-    private LocalStatus Examine(TreePath path)
-    {
-        LocalStatus status = context.Local.Stat(path);
-        if (!tracker.IsLinked(path, status) || tracker.IsIgnored(path, isDirectory: false))
-        {
-            return status;
-        }
-
-        using ILocalFile? file = context.Local.Open(path, isWritable: false);
-        if (file is not null)
-        {
-            tracker.WatchFile(path, file);
-        }
-
-        return context.Local.Stat(path);
-    }
-
-    private bool IsChanged(TreePath path, in LocalStatus status) =>
-        !context.IsUnchanged(path, status) || IsRecent(status);
-
-    // A file whose last change was lost may have kept its size and modification time.
-    private bool IsRecent(in LocalStatus status) => status.ChangedNs >= tracker.SettledNs;
-
     private void Visit(TreePath path)
     {
-        LocalStatus status = Examine(path);
+        LocalStatus status = context.Local.Stat(path);
         if (tracker.IsIgnored(path, status.Kind == LocalKind.Directory))
         {
             return;
         }
 
+        // A file with several names needs its own watch before its metadata can prove anything.
+        status = tracker.WatchIfLinked(path, status) ? context.Local.Stat(path) : status;
         if (status.Kind == LocalKind.Directory)
         {
             foreach (byte[] name in context.Local.List(path) ?? [])
@@ -168,7 +110,13 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         bool hasSameMetadata =
             (status.Size, status.Attributes.ModifiedNs, status.Attributes.Mode)
             == (entry.Size, entry.Attributes.ModifiedNs, entry.Attributes.Mode);
-        if (isEqual && offset + length < end)
+        if (!isEqual && tracker.IsDirty(path))
+        {
+            // An unpublished write probably explains the difference, so commits must not wait for the whole file.
+            files.AddWritten(status.Inode, [(offset, offset + length)]);
+            _comparison = offset + length < end ? (path, before, 0, offset + length) : null;
+        }
+        else if (isEqual && offset + length < end)
         {
             _comparison = (path, before, version, offset + length);
         }
@@ -176,7 +124,7 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         {
             tracker.MarkForComparison(path);
         }
-        else if (hasSameMetadata && status == before && entry.Version == version && !IsRecent(status))
+        else if (hasSameMetadata && status == before && entry.Version == version && !tracker.IsRecent(status))
         {
             context.Manifest.Add(path, status, version);
         }

@@ -10,8 +10,6 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 {
     private const int PendingSampleMax = 1000;
 
-    private static readonly TimeSpan BusyPeriod = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StreamPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SweepPause = TimeSpan.FromMinutes(10);
@@ -20,29 +18,29 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
     private readonly SyncRound _round;
-    private Barrier? _nextBarrier;
+    private readonly Queue<Arrival> _arrivals = new();
+
+    // The commits that no round has admitted yet.
+    private readonly List<TaskCompletionSource<string?>> _waiting = [];
     private string? _stopReason;
     private volatile string? _problem;
-    private volatile bool _hasBacklog;
     private volatile bool _isRoundDue;
 
     // Whether the run has ended with all of its changes replicated. Its last responses may then still be delivered.
     private volatile bool _isComplete;
-    private long _lastBarrier;
     private long _lastRound;
-    private long _lastStream;
     private long _lastSweep;
 
-    // The first of the rounds that have been postponed since the last release.
-    private (long Timestamp, long ReleasedAt)? _postponed;
+    // The timestamp of the first of the consecutive rounds that found a database replaced.
+    private long? _postponedSince;
 
     /// <summary>Starts tracking the roots, whose directories the tree must have or get from an import.</summary>
     internal DirectorySync(SyncContext context, PageRun run)
     {
-        _context = context with { };
+        _context = context;
         _tracker = new ChangeTracker(_context);
         _round = new SyncRound(_context, _tracker, run);
-        _lastSweep = _lastRound = _lastBarrier = context.Time.GetTimestamp();
+        _lastSweep = _lastRound = context.Time.GetTimestamp();
     }
 
     /// <summary>Called when a commit is waiting for <see cref="WorkAsync"/>.</summary>
@@ -54,12 +52,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// </summary>
     internal Action<TreePath>? Replaced { get; set; }
 
-    /// <inheritdoc cref="SyncContext.HasUnreadHint"/>
-    internal Func<TreePath, bool> HasUnreadHint
-    {
-        get => _context.HasUnreadHint;
-        set => _context.HasUnreadHint = value;
-    }
+    /// <summary>The running application. Without it, all processes are treated like outside ones.</summary>
+    internal IApplicationControl? Application { get; set; }
 
     /// <inheritdoc cref="ChangeTracker.HasUnwatchedLinks"/>
     internal bool HasUnwatchedLinks => _tracker.HasUnwatchedLinks;
@@ -82,8 +76,19 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="SyncRound.SentBytes"/>
     internal long SentBytes => _round.SentBytes;
 
-    /// <summary>Whether the last round stopped early, because a <c>Released</c> hint is on its way.</summary>
-    internal bool IsPostponed => _round.Awaited is not null;
+    // Whether the last round found a database replaced. The supervisor is then about to end the run.
+    private bool IsPostponed => _round.Awaited is not null;
+
+    private bool HasWaiting
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _waiting.Count > 0;
+            }
+        }
+    }
 
     public void Dispose()
     {
@@ -97,9 +102,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         if (path.IsValid && !path.IsRoot && _context.Roots.Contains(path.Root))
         {
             _tracker.AddHint(hint, process, path);
-            if (hint == FileHint.Promoted)
+            if (hint is FileHint.Promoted or FileHint.PromotedEmpty)
             {
-                _tracker.Identify(path);
+                _tracker.Databases.Identify(path);
             }
         }
         else if (hint == FileHint.Linked)
@@ -109,13 +114,11 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     }
 
     /// <summary>Records the files of the tree's databases. Call this after they have been rebuilt.</summary>
-    internal void IdentifyDatabases() => Array.ForEach(_tracker.ListDatabases(), _tracker.Identify);
+    internal void IdentifyDatabases() => Array.ForEach(_tracker.Databases.Paths.ToArray(), _tracker.Databases.Identify);
 
     /// <inheritdoc/>
     public ValueTask<string?> WaitAsync(CancellationToken cancellation)
     {
-        Volatile.Write(ref _lastBarrier, _context.Time.GetTimestamp());
-
         // The proxy can call this while the run is ending, and a disposed tracker reads no events.
         if (
             CheckRoots() is null
@@ -126,7 +129,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             return default;
         }
 
-        Task<string?> barrier;
+        var barrier = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             if (_stopReason is not null)
@@ -134,12 +137,28 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 return new ValueTask<string?>(_isComplete ? null : _stopReason);
             }
 
-            // A round that is under way may have taken its cut before this commit, so wait for the next one.
-            barrier = (_nextBarrier ??= new Barrier()).Outcome;
+            _waiting.Add(barrier);
         }
 
         Wake?.Invoke();
-        return new ValueTask<string?>(barrier.WaitAsync(cancellation));
+        return new ValueTask<string?>(barrier.Task.WaitAsync(cancellation));
+    }
+
+    /// <summary>
+    /// Stages a large file before it is moved into a root, so that commits needn't wait for its contents. Thread-safe.
+    /// </summary>
+    /// <param name="target">The path that the file is about to get.</param>
+    /// <param name="file">The file, which must stay open until the task completes.</param>
+    /// <param name="cancellation">Stops the staging after the current slice.</param>
+    /// <returns>A task that also succeeds if staging fails, because a later round then sends the file.</returns>
+    internal Task StageAsync(TreePath target, ILocalFile file, CancellationToken cancellation)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Enqueue(
+            new Arrival(target, file, done, cancellation),
+            _context.Roots.Contains(target.Root) && !_tracker.IsIgnored(target, isDirectory: false) ? 0 : null
+        );
+        return done.Task;
     }
 
     /// <summary>Empties the event queue, and returns whether <see cref="WorkAsync"/> is needed. Thread-safe.</summary>
@@ -150,7 +169,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             return false;
         }
 
-        bool isDue = _tracker.Poll() || _hasBacklog;
+        bool isDue = _tracker.Poll() || IsPostponed;
         bool isPauseOver = _context.Time.GetElapsedTime(Volatile.Read(ref _lastRound)) >= RetryPause;
         _isRoundDue = _problem is null ? isDue || (isPauseOver && _tracker.HasUnwatched) : isPauseOver;
         return _isRoundDue || _round.Scanner.IsSweeping || IsSweepDue();
@@ -161,48 +180,33 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         bool isDue = _isRoundDue;
         _isRoundDue = false;
-        if (Volatile.Read(ref _nextBarrier) is null && !isDue)
+        if (isDue || HasWaiting)
+        {
+            await RunRoundAsync(isFlush: false, cancellation);
+        }
+        else
         {
             Sweep();
-            return;
         }
 
-        if (await RunRoundAsync(includesOpen: false, cancellation) is null && _round.HasOpenFiles)
-        {
-            // Open files are sent at the pace of background rounds, however often commits need a round.
-            if (!isDue && _context.Time.GetElapsedTime(_lastStream) < StreamPause)
-            {
-                _hasBacklog = true;
-                return;
-            }
-
-            // Commits share the log with the slices, so those are small while commits are arriving.
-            _lastStream = _context.Time.GetTimestamp();
-            bool isBusy = _context.Time.GetElapsedTime(Volatile.Read(ref _lastBarrier)) < BusyPeriod;
-            (_hasBacklog, _problem) = await _round.StreamAsync(
-                isBusy ? _context.SmallFileBytes / 4 : _context.SmallFileBytes * 4,
-                () => Volatile.Read(ref _nextBarrier) is not null,
-                cancellation
-            );
-        }
+        await StageSliceAsync(cancellation);
     }
 
     /// <summary>Sends all changes, including outside deletions. The application must not be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
     internal Task<string?> FlushAsync(CancellationToken cancellation)
     {
-        _tracker.BeginFlush();
-        return RunRoundAsync(includesOpen: true, cancellation);
+        _tracker.ReleaseDeletions();
+        _round.VerifyPatched();
+        return RunRoundAsync(isFlush: true, cancellation);
     }
 
     /// <summary>Watches and scans the roots, before the application starts. No mirror may be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
-    internal async Task<string?> BeginAsync(CancellationToken cancellation)
+    internal Task<string?> BeginAsync(CancellationToken cancellation)
     {
         _context.Manifest.BeginRun(_context.NowNs);
-        string? failure = await FlushAsync(cancellation);
-        _tracker.BeginRun();
-        return failure;
+        return FlushAsync(cancellation);
     }
 
     /// <summary>Ends the run, after all of its processes have exited.</summary>
@@ -234,7 +238,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         try
         {
             return CheckRoots() is not null
-                || Array.Exists(_tracker.ListDatabases(), database =>
+                || Array.Exists(_tracker.Databases.Paths.ToArray(), database =>
                     _context.Tree.TryFind(database, out _) && _context.Local.Stat(database).Kind == LocalKind.Missing
                 );
         }
@@ -273,48 +277,45 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             bool isFirst = _stopReason is null;
             _stopReason ??= reason;
-            _nextBarrier?.Complete(_isComplete ? null : _stopReason);
-            _nextBarrier = null;
+            _waiting.ForEach(barrier => barrier.SetResult(_isComplete ? null : _stopReason));
+            _waiting.Clear();
+            while (_arrivals.TryDequeue(out Arrival? arrival))
+            {
+                arrival.Done.SetResult();
+            }
+
             return isFirst;
         }
     }
 
-    private async Task<string?> RunRoundAsync(bool includesOpen, CancellationToken cancellation)
+    private async Task<string?> RunRoundAsync(bool isFlush, CancellationToken cancellation)
     {
-        Barrier? barrier;
-        lock (_gate)
-        {
-            (barrier, _nextBarrier) = (_nextBarrier, null);
-        }
-
+        List<TaskCompletionSource<string?>> admitted = [];
         string? failure = "The run has ended.";
         try
         {
-            _hasBacklog = false;
-            long releasedAt = _tracker.ReleasedAt;
-            failure = CheckRoots() ?? await _round.RunAsync(includesOpen, cancellation);
-            _postponed =
-                !IsPostponed ? null
-                : _postponed?.ReleasedAt == releasedAt ? _postponed
-                : (_context.Time.GetTimestamp(), releasedAt);
+            failure = CheckRoots()
+                ?? await _round.RunAsync(
+                    isFlush ? null : Application,
+                    () => Transfer(_waiting, admitted),
+                    cancellation
+                );
+            _postponedSince = IsPostponed ? _postponedSince ?? _context.Time.GetTimestamp() : null;
             if (failure is null && _round.Awaited is { } database)
             {
-                // No hint follows an outside replacement, but the supervisor then ends the run.
-                if (includesOpen || _context.Time.GetElapsedTime(_postponed!.Value.Timestamp) > ReleaseTimeout)
+                failure = $"{_context.Local.Describe(database)} was deleted or replaced from outside.";
+                if (!isFlush && _context.Time.GetElapsedTime(_postponedSince!.Value) <= ReleaseTimeout)
                 {
-                    failure = $"{_context.Local.Describe(database)} was deleted or replaced from outside.";
-                }
-                else
-                {
-                    Postpone(barrier);
-                    barrier = null;
+                    // Leaves the waiting commits to the round that the next poll starts.
+                    Transfer(admitted, _waiting);
+                    return failure;
                 }
             }
 
             _problem = _round.IsRunOver ? null : failure;
-            if (_round.IsRunOver)
+            if (_round.IsRunOver && failure is not null)
             {
-                Stop(failure!);
+                Stop(failure);
             }
 
             return failure;
@@ -322,25 +323,62 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         finally
         {
             Volatile.Write(ref _lastRound, _context.Time.GetTimestamp());
-            barrier?.Complete(failure);
+            admitted.ForEach(barrier => barrier.SetResult(failure));
         }
     }
 
-    // Leaves the waiting commits to the round that the next poll starts.
-    private void Postpone(Barrier? barrier)
+    private void Transfer(List<TaskCompletionSource<string?>> from, List<TaskCompletionSource<string?>> to)
     {
-        _hasBacklog = true;
         lock (_gate)
         {
-            if (_stopReason is not null)
+            if (_stopReason is null)
             {
-                barrier?.Complete(_stopReason);
+                to.AddRange(from);
+                from.Clear();
             }
-            else if (barrier is not null)
+        }
+    }
+
+    // Schedules the slice at an offset, or with null ends the staging.
+    private void Enqueue(Arrival arrival, long? offset)
+    {
+        lock (_gate)
+        {
+            if (offset is null || _stopReason is not null || arrival.Cancellation.IsCancellationRequested)
             {
-                _nextBarrier?.Joined.Add(barrier);
-                _nextBarrier ??= barrier;
+                arrival.Done.SetResult();
             }
+            else
+            {
+                _arrivals.Enqueue(arrival with { Offset = offset.Value });
+            }
+
+            if (_arrivals.Count > 0)
+            {
+                Wake?.Invoke();
+            }
+        }
+    }
+
+    private async ValueTask StageSliceAsync(CancellationToken cancellation)
+    {
+        Arrival? arrival;
+        lock (_gate)
+        {
+            if (!_arrivals.TryDequeue(out arrival))
+            {
+                return;
+            }
+        }
+
+        long? next = null;
+        try
+        {
+            next = await _round.StageAheadAsync(arrival.Target, arrival.File, arrival.Offset, cancellation);
+        }
+        finally
+        {
+            Enqueue(arrival, next);
         }
     }
 
@@ -380,22 +418,14 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
     }
 
-    /// <summary>The commits that wait for the same round.</summary>
-    private sealed class Barrier
+    /// <summary>A file that is staged before it arrives in a root.</summary>
+    private sealed record Arrival(
+        TreePath Target,
+        ILocalFile File,
+        TaskCompletionSource Done,
+        CancellationToken Cancellation
+    )
     {
-        private readonly TaskCompletionSource<string?> _outcome = new(
-            TaskCreationOptions.RunContinuationsAsynchronously
-        );
-
-        internal Task<string?> Outcome => _outcome.Task;
-
-        /// <summary>The barriers of earlier rounds that were postponed.</summary>
-        internal List<Barrier> Joined { get; } = [];
-
-        internal void Complete(string? failure)
-        {
-            _outcome.TrySetResult(failure);
-            Joined.ForEach(earlier => earlier.Complete(failure));
-        }
+        internal long Offset { get; init; }
     }
 }

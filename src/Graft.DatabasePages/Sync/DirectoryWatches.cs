@@ -49,8 +49,6 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
         return false;
     }
 
-    internal bool ContainsUnwatched(TreePath directory) => _unwatched.Any(path => path.IsAtOrBelow(directory));
-
     /// <summary>Returns the directories that must be scanned again, which also retries their watches.</summary>
     internal TreePath[] TakeUnwatched()
     {
@@ -74,7 +72,6 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     internal void ForgetAll()
     {
         _paths.Clear();
-        Links.ForgetRepetitions();
         _unwatched.Clear();
     }
 
@@ -88,15 +85,6 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
                 _paths.Remove(watch);
                 watcher.Unwatch(watch);
             }
-        }
-    }
-
-    internal void Move(TreePath from, TreePath to)
-    {
-        Remove(to);
-        foreach ((int watch, TreePath path) in _paths.Where(pair => pair.Value.IsAtOrBelow(from)).ToArray())
-        {
-            _paths[watch] = path.Moved(from, to);
         }
     }
 }

@@ -15,7 +15,7 @@ internal enum FileHint : byte
     Removing = 4,
 
     /// <summary>
-    /// The file is a database from now on, so only its transactions replicate it. For a file that isn't empty, only
+    /// The file is a database from now on, so only its transactions replicate it. Only
     /// <see cref="DatabasePromotion"/> may add this hint.
     /// </summary>
     Promoted = 5,
@@ -31,4 +31,7 @@ internal enum FileHint : byte
     /// of the inode number. The path is empty if it isn't replicated.
     /// </summary>
     Linked = 8,
+
+    /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
+    PromotedEmpty = 100,
 }

@@ -4,8 +4,8 @@ namespace Graft.DatabasePages;
 internal interface IFileBarrier
 {
     /// <summary>
-    /// Waits until every file that was closed, renamed or fsynced before this call is on a majority. Completes
-    /// synchronously if no such file is pending.
+    /// Waits until a majority has a state of the directories that includes every change before this call. Completes
+    /// synchronously if no change is pending.
     /// </summary>
     /// <returns>Null on success. Otherwise the reason for the failure, and the commit must be rejected.</returns>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>

@@ -48,14 +48,6 @@ internal interface ILocalTree
 
     IFileWatcher CreateWatcher();
 
-    /// <summary>Looks for a descriptor through which a process can write to a file.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="known">The process to examine and the descriptor to try first. Process 0 means any process.</param>
-    FileWriter? FindWriter(TreePath path, FileWriter known);
-
-    /// <summary>Lists all descriptors through which a process can write to a file. Process 0 means any.</summary>
-    IReadOnlyList<WrittenFile> FindWriters(TreePath path, int process);
-
     /// <summary>Lists the files that any process can write to, by the inode numbers that they have in a root.</summary>
     IEnumerable<ulong> ListWritten(TreePath root);
 }
@@ -75,11 +67,3 @@ internal interface ILocalFile : IDisposable
 
     void SetLength(long length);
 }
-
-/// <summary>A descriptor of a process.</summary>
-/// <param name="Process">The process ID.</param>
-/// <param name="Descriptor">The descriptor number, or -1 if it is unknown.</param>
-internal readonly record struct FileWriter(int Process, int Descriptor);
-
-/// <summary>A writable descriptor, the metadata of its file, and whether it has <c>O_APPEND</c>.</summary>
-internal readonly record struct WrittenFile(FileWriter Writer, LocalStatus Status, bool IsAppend);

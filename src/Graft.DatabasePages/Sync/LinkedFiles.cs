@@ -16,11 +16,8 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<int, WatchedFile> _watches = [];
-    private readonly Dictionary<(TreePath Root, ulong Inode), int> _inodes = [];
+    private readonly Dictionary<ulong, int> _inodes = [];
     private readonly Dictionary<TreePath, int> _paths = [];
-
-    // The events that a directory's watch has reported, and that the file's watch is about to repeat.
-    private readonly HashSet<(TreePath, FileEventKind)> _repeated = [];
 
     // The timestamps of the hints, by the lower bits of the inode number.
     private readonly Dictionary<int, long> _hints = [];
@@ -46,28 +43,30 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
         }
     }
 
-    internal bool NeedsWatch(TreePath path, in LocalStatus status) =>
+    internal bool NeedsWatch(in LocalStatus status) =>
         status.Links > 1
         || _hints.ContainsKey(NumberOf(status.Inode))
-        || (_inodes.Count > 0 && _inodes.ContainsKey((path.Root, status.Inode)));
+        || (_inodes.Count > 0 && _inodes.ContainsKey(status.Inode));
 
-    internal void Watch(TreePath path, ulong inode, ILocalFile file)
+    /// <summary>Returns whether the path is new to the file's watch.</summary>
+    internal bool Watch(TreePath path, ulong inode, ILocalFile file)
     {
         _additionsUntilCollection--;
-        bool hasRoom = _watches.Count < WatchesMax || _inodes.ContainsKey((path.Root, inode));
+        bool hasRoom = _watches.Count < WatchesMax || _inodes.ContainsKey(inode);
         int watch = hasRoom ? watcher.Watch(file) : IFileWatcher.LimitReached;
         if (watch < 0)
         {
             IsIncomplete = true;
-            return;
+            return false;
         }
 
+        bool isNew = _paths.GetValueOrDefault(path, IFileWatcher.Missing) != watch;
         RemovePath(path);
-        _repeated.ExceptWith([(path, FileEventKind.Modified), (path, FileEventKind.Closed)]);
         _paths[path] = watch;
         _watches.TryAdd(watch, new WatchedFile(watch, path.Root, inode, []));
         _watches[watch].Paths.Add(path);
-        _inodes[(path.Root, inode)] = watch;
+        _inodes[inode] = watch;
+        return isNew;
     }
 
     /// <summary>Records that a path no longer leads to its file.</summary>
@@ -78,20 +77,6 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
             _watches[watch].Paths.Remove(path);
         }
     }
-
-    /// <summary>Records an event of a directory's watch. The kernel queues it just before the file's own.</summary>
-    internal void ExpectRepetition(TreePath path, FileEventKind kind)
-    {
-        if (kind is FileEventKind.Modified or FileEventKind.Closed && _paths.ContainsKey(path))
-        {
-            _repeated.Add((path, kind));
-        }
-    }
-
-    /// <summary>Returns whether an event of a file's watch came through this name, and was already processed.</summary>
-    internal bool IsRepetition(TreePath path, FileEventKind kind) => _repeated.Remove((path, kind));
-
-    internal void ForgetRepetitions() => _repeated.Clear();
 
     /// <summary>Returns the names of a watched file, or null if the watch isn't a file's.</summary>
     internal HashSet<TreePath>? PathsOf(int watch) => _watches.GetValueOrDefault(watch)?.Paths;
@@ -144,9 +129,9 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
             _paths.Remove(path);
         }
 
-        if (_inodes.GetValueOrDefault((file.Root, file.Inode)) == watch)
+        if (_inodes.GetValueOrDefault(file.Inode) == watch)
         {
-            _inodes.Remove((file.Root, file.Inode));
+            _inodes.Remove(file.Inode);
         }
     }
 }

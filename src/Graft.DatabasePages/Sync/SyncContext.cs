@@ -23,7 +23,7 @@ internal sealed record SyncContext(
     /// <summary>How far a file's timestamps can lag behind the clock. Some file systems store whole seconds.</summary>
     internal const long TimestampErrorNs = 2 * NsPerSecond;
 
-    /// <summary>The size above which a file is streamed while it is open, and patched in place by the mirror.</summary>
+    /// <summary>The size above which a file is compared in slices, and patched in place by the mirror.</summary>
     internal int SmallFileBytes { get; init; } = 1 << 20;
 
     /// <summary>
@@ -35,19 +35,14 @@ internal sealed record SyncContext(
     /// <summary>The databases of the tree that an import replaces with this machine's files.</summary>
     internal IReadOnlyList<TreePath> NewerDatabases { get; init; } = [];
 
-    /// <summary>The roots that an import merges with the contents that the tree had when they were dropped.</summary>
-    internal IReadOnlyList<TreePath> DroppedRoots { get; init; } = [];
+    /// <summary>Whether a round publishes as it reads, so that a repeated import can skip those files.</summary>
+    internal bool PublishesInParts { get; init; }
 
-    /// <summary>
-    /// Called after a pass has read its files, and before it applies the held changes. An exception must end the run.
-    /// </summary>
-    internal Action? CheckPass { get; init; }
+    /// <summary>Called between a capture and its publication. An exception must end the run.</summary>
+    internal Action? CheckCapture { get; init; }
 
-    /// <summary>
-    /// Returns whether the hint of an open of an existing path may be on its way. The empty path stands for all
-    /// <see cref="FileHint.Linked"/> hints.
-    /// </summary>
-    internal Func<TreePath, bool> HasUnreadHint { get; set; } = static _ => false;
+    /// <summary>The limits that the tree enforces.</summary>
+    internal TreeLimits Limits { get; init; } = new();
 
     /// <summary>The time in nanoseconds since the Unix epoch.</summary>
     internal long NowNs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
@@ -58,7 +53,10 @@ internal sealed record SyncContext(
 
     /// <summary>Returns whether the replica has a local file's contents and mode, judging by metadata alone.</summary>
     internal bool IsUnchanged(TreePath path, in LocalStatus status) =>
-        Tree.TryFind(path, out TreeEntry entry)
-        && Manifest.IsCurrent(path, status, entry)
+        Tree.TryFind(path, out TreeEntry entry) && IsUnchanged(path, status, entry);
+
+    /// <summary>Returns whether an entry has a local file's contents and mode, judging by metadata alone.</summary>
+    internal bool IsUnchanged(TreePath path, in LocalStatus status, in TreeEntry entry) =>
+        Manifest.IsCurrent(path, status, entry)
         && (status.Kind == LocalKind.Link || entry.Attributes.Mode == status.Attributes.Mode);
 }

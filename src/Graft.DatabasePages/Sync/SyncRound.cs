@@ -1,37 +1,42 @@
 namespace Graft.DatabasePages;
 
-/// <summary>Makes the tree equal to the local directories, one round at a time. Not thread-safe.</summary>
+/// <summary>Captures the local directories at one instant, and publishes that state. Not thread-safe.</summary>
 /// <remarks>
-/// A round replicates state, not operations. A pass scans new directories, takes a cut of the dirty paths, and sends
-/// each of them. If a file of the cut leaves for an unknown place, another pass follows. Changes that would destroy a
-/// displaced entry are held until the end of a pass, and deletions come last, so the tree never loses the old name of a
-/// file before it has the new one.
+/// Each <i>pass</i> reads the paths that have changed since the previous one. If nothing changes during a pass, the
+/// draft equals the directories at the end of that pass. An application that keeps disturbing the passes is paused.
 /// </remarks>
 internal sealed class SyncRound
 {
-    private const int SkippedMax = 20;
+    private const int PassesBeforePause = 2;
 
-    // A round fails after this many passes during which a directory without a watch has changed.
-    private const int DisturbedPassesMax = 20;
+    // From this many paused passes on, the application is stopped entirely.
+    private const int FullPause = 2;
+
+    // Outside processes can't be paused. After this many paused passes, their newest changes wait for the next round.
+    private const int WrittenPassesMax = 3;
+    private const int RenamedPassesMax = 20;
+
+    private const int ImportedEntriesMax = 4096;
+    private const int ImportedBytesMax = 32 << 20;
 
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
     private readonly BatchSender _sender;
-    private readonly FileSender _files;
-    private readonly List<Observation> _missing = [];
-    private readonly Queue<DirtyPath> _work = new();
-    private readonly OwedFiles _owed = new();
-    private Cut _cut = new(0, [], []);
-    private int _disturbedPasses;
-    private string? _failure;
-    private volatile TreePath[] _skipped = [];
+    private readonly EntryInodes _inodes;
+    private readonly FileStager _files;
+    private readonly DraftReader _reader;
+
+    // The deletions of the publication in progress, if it changes nothing else.
+    private List<PlannedOperation>? _deletions;
 
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
     {
         (_context, _tracker) = (context, tracker);
-        _sender = new BatchSender(run, context);
-        _files = new FileSender(context, tracker, _sender);
-        Scanner = new DirectoryScanner(context, tracker);
+        _sender = new BatchSender(run);
+        _inodes = new EntryInodes(context.Tree);
+        _files = new FileStager(context, tracker, _inodes, _sender);
+        _reader = new DraftReader(context, tracker, _files, _inodes);
+        Scanner = new DirectoryScanner(context, tracker, _files);
     }
 
     internal DirectoryScanner Scanner { get; }
@@ -39,559 +44,254 @@ internal sealed class SyncRound
     /// <summary>Whether the cluster accepts no more changes from this run.</summary>
     internal bool IsRunOver { get; private set; }
 
-    /// <summary>The database whose release the last round needed. That round has stopped early.</summary>
+    /// <summary>A database that was replaced without a release, so that the last round published nothing.</summary>
     internal TreePath? Awaited { get; private set; }
 
-    /// <summary>Whether the last round left files that were still open for writing.</summary>
-    internal bool HasOpenFiles => _cut.Open.Count > 0;
-
-    /// <summary>Some of the sockets, FIFOs and devices that were found. May be read from any thread.</summary>
-    internal IReadOnlyList<TreePath> Skipped => _skipped;
+    /// <inheritdoc cref="DraftReader.Skipped"/>
+    internal IReadOnlyList<TreePath> Skipped => _reader.Skipped;
 
     /// <summary>The number of bytes of file contents that have been sent.</summary>
     internal long SentBytes => _sender.StagedBytes;
 
-    /// <summary>Sends all changes, except those of files that are still open for writing.</summary>
-    /// <param name="includesOpen">Whether to send those files too, because the application has exited.</param>
-    /// <param name="cancellation">Cancels the operation, after which this object must not be used.</param>
-    /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
-    internal async Task<string?> RunAsync(bool includesOpen, CancellationToken cancellation)
+    /// <summary>Makes the next round compare the files of which only the reported ranges were sent.</summary>
+    internal void VerifyPatched()
     {
-        (_failure, _disturbedPasses) = (null, 0);
-        _owed.BeginRound();
-        long startedNs = 0;
-        await TryAsync(async () =>
+        foreach (TreePath path in _inodes.ListPatched())
         {
-            do
-            {
-                startedNs = _context.NowNs;
-                await PassAsync(includesOpen, cancellation);
-            } while (_owed.NeedsPass && _failure is null);
-        });
-
-        if (Awaited is not null)
-        {
-            _cut.Open.Clear();
-            return _failure;
+            _reader.Schedule(path, isScanned: true);
         }
-
-        // After a failure, deletions may be what frees the space that the other changes need.
-        bool isCutSent = _failure is null;
-        await TryAsync(() => DeleteAsync(isCutSent));
-        if (_failure is null)
-        {
-            _tracker.EndPass(_cut, startedNs);
-        }
-
-        _cut.Required.Clear();
-        _cut.Required.TrimExcess();
-        return _failure;
     }
 
-    /// <summary>Sends a part of the files that the last round left because they were open.</summary>
-    /// <param name="sliceBytes">The most to send of each large file.</param>
-    /// <param name="isPreempted">Returns whether a commit is waiting for the next round.</param>
-    /// <param name="cancellation">Cancels the operation.</param>
-    /// <returns>Whether more remains to be sent, and the reason for a failure.</returns>
-    internal async Task<(bool HasMore, string? Failure)> StreamAsync(
-        int sliceBytes,
-        Func<bool> isPreempted,
+    /// <summary>Publishes all changes.</summary>
+    /// <param name="application">The application, or null if it isn't running.</param>
+    /// <param name="admit">Called at moments whose earlier changes the round is certain to include.</param>
+    /// <param name="cancellation">Cancels the operation, after which this object must not be used.</param>
+    /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
+    internal async Task<string?> RunAsync(
+        IApplicationControl? application,
+        Action admit,
         CancellationToken cancellation
     )
     {
-        bool hasMore = false;
-        await TryAsync(async () =>
-        {
-            // The file that has waited longest goes first, so that preemption starves none.
-            bool isFirst = true;
-            foreach (DirtyPath entry in _cut.Open.OrderBy(static open => Math.Max(open.StreamedAt, open.SyncedAt)))
-            {
-                if (entry.StreamOffset > 0 || entry.ChangedAt > entry.StreamedAt)
-                {
-                    hasMore |= (!isFirst && isPreempted()) || await StreamFileAsync(entry, sliceBytes, cancellation);
-                    isFirst = false;
-                }
-            }
-
-            await _sender.FlushAsync();
-        });
-        return (hasMore, _failure);
-    }
-
-    private async Task TryAsync(Func<Task> work)
-    {
+        (_files.Application, _deletions, Awaited) = (application, null, null);
         try
         {
-            await (IsRunOver ? Task.CompletedTask : work());
+            while (true)
+            {
+                string? failure = await CaptureAsync(application, admit, cancellation);
+                if (failure is not null || Awaited is not null)
+                {
+                    return failure;
+                }
+
+                _context.CheckCapture?.Invoke();
+                if (await TryPublishAsync())
+                {
+                    _tracker.Confirm();
+                    _files.Confirm();
+                    _reader.Origins.AllowsMoves = true;
+                    return null;
+                }
+            }
         }
         catch (BatchRefusedException refused)
         {
-            IsRunOver |= refused.IsRunOver;
-            _failure ??= IsRunOver
+            await AbortAsync(refused);
+            await FreeSpaceAsync();
+            TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
+            return IsRunOver
                 ? "The application's files could not be replicated, because this machine is no longer the leader."
-                : $"Could not replicate {_context.Local.Describe(refused.Path)}. {refused.Message.TrimEnd('.')}. "
+                : $"Could not replicate {_context.Local.Describe(path)}. {refused.Message.TrimEnd('.')}. "
                     + "Free disk space on the nodes, delete the file, or skip it with --exclude.";
-            await _sender.AbortAsync();
-        }
-
-        _failure ??= IsRunOver ? "The run has ended." : null;
-    }
-
-    private void Fail(IOException exception) =>
-        _failure ??= $"{exception.Message} Make the file readable for Graft, delete it, or skip it with --exclude.";
-
-    private async Task PassAsync(bool includesOpen, CancellationToken cancellation)
-    {
-        _missing.Clear();
-        _work.Clear();
-        _cut = Scan(cancellation);
-        Awaited = _tracker.FindReplacedDatabase();
-        while (Awaited is null && _tracker.ReleasedAt > _cut.Sequence)
-        {
-            _cut = Scan(cancellation);
-            Awaited = _tracker.FindReplacedDatabase();
-        }
-
-        _owed.BeginPass(_cut);
-        if (Awaited is not null)
-        {
-            return;
-        }
-
-        // New names come first, so that a new hard link reaches the tree before the file's other name is overwritten.
-        foreach (
-            (DirtyPath entry, _) in _cut.Required.OrderBy(each =>
-                (
-                    FindReplaced(each.Path) is not null,
-                    _tracker.IsBeingWritten(each.Entry),
-                    _tracker.FindBackup(each.Entry)
-                )
-            )
-        )
-        {
-            _work.Enqueue(entry);
-        }
-
-        if (includesOpen)
-        {
-            _cut.Open.ForEach(_work.Enqueue);
-            _cut.Open.Clear();
-        }
-
-        await ApplyMovesAsync(cancellation);
-        while (!_tracker.IsStale(_cut) && _work.TryDequeue(out DirtyPath? entry))
-        {
-            cancellation.ThrowIfCancellationRequested();
-            try
-            {
-                while (!await TrySendAsync(entry, cancellation))
-                {
-                    await ApplyMovesAsync(cancellation);
-                }
-            }
-            catch (IOException exception)
-            {
-                Fail(exception);
-            }
-        }
-
-        await _sender.FlushAsync();
-        if (_tracker.IsStale(_cut) || HasUnwatchedChanged())
-        {
-            _owed.MissUnknown();
-        }
-
-        _context.CheckPass?.Invoke();
-        long resolvedAt = _failure is null ? _owed.EndPass(_sender.Held.All) : 0;
-        await _sender.ReleaseAsync(resolvedAt);
-        _tracker.Resolve(resolvedAt);
-        _work.TrimExcess();
-    }
-
-    private bool HasUnwatchedChanged()
-    {
-        try
-        {
-            if (Scanner.Unwatched.FindChanged() is not { } directory)
-            {
-                return false;
-            }
-
-            if (++_disturbedPasses == DisturbedPassesMax)
-            {
-                _failure ??=
-                    $"Could not replicate {_context.Local.Describe(directory)}. The limit on inotify watches was "
-                    + "reached, and the directory changes faster than Graft can scan it. Raise the limit with sysctl "
-                    + "fs.inotify.max_user_watches, or skip the directory with --exclude.";
-            }
-        }
-        catch (IOException exception)
-        {
-            Fail(exception);
-        }
-
-        return true;
-    }
-
-    // Returns the tree's entry that a file at a path replaces. A file can also be in the way of a parent directory.
-    private TreePath? FindReplaced(TreePath path)
-    {
-        if (_sender.IsDirectory(path))
-        {
-            return path;
-        }
-
-        for (; !path.IsEmpty && !_sender.IsDirectory(path); path = path.Parent)
-        {
-            if (_context.Tree.TryFind(path, out _))
-            {
-                return path;
-            }
-        }
-
-        return null;
-    }
-
-    // Returns when the entry that sending a settled path would destroy was displaced, or 0 if it is safe to destroy.
-    private long FindDisplacement(TreePath path, bool isDirectory) =>
-        _tracker.FindDisplacement(path, includesInside: true) > 0
-        && !(isDirectory && _sender.IsDirectory(path))
-        && FindReplaced(path) is { } replaced
-            ? _tracker.FindDisplacement(replaced, includesInside: _sender.IsDirectory(replaced))
-            : 0;
-
-    private Cut Scan(CancellationToken cancellation)
-    {
-        HashSet<DirtyPath> failed = [];
-        Scanner.Unwatched.Clear();
-        _tracker.BeginPass();
-        while (true)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            (DirtyPath? directory, Cut? cut) = _tracker.ScanOrCut();
-            if (cut is not null)
-            {
-                foreach (DirtyPath again in failed)
-                {
-                    _tracker.RetryScan(again);
-                }
-
-                return cut;
-            }
-
-            try
-            {
-                Scanner.Scan(directory!);
-            }
-            catch (IOException exception)
-            {
-                Fail(exception);
-                failed.Add(directory!);
-            }
         }
     }
 
-    private async Task ApplyMovesAsync(CancellationToken cancellation)
-    {
-        PendingMove[] moves = _tracker.TakeMoves();
-        bool areApplied = false;
-        bool hasMoved = false;
-        try
-        {
-            foreach (PendingMove move in moves.TakeWhile(_ => !_tracker.IsStale(_cut)))
-            {
-                hasMoved |= await TryMoveAsync(move, cancellation);
-            }
-
-            await (hasMoved ? _sender.FlushAsync() : default);
-            areApplied = true;
-        }
-        finally
-        {
-            _tracker.EndMoves(moves, areApplied || moves.Length == 0);
-        }
-    }
-
-    // A move that is skipped leaves both of its paths dirty, so the tree converges without it.
-    private async ValueTask<bool> TryMoveAsync(PendingMove move, CancellationToken cancellation)
-    {
-        await (move.IsDirectory ? _sender.FlushAsync() : _sender.SettleAsync(move.From));
-        if (
-            !_context.Tree.TryFind(move.From, out TreeEntry source)
-            || source.Kind == TreeEntryKind.Database
-            || source.Kind == TreeEntryKind.Directory != move.IsDirectory
-        )
-        {
-            return false;
-        }
-
-        if (!move.To.IsValid)
-        {
-            _tracker.AbandonMoves();
-            return false;
-        }
-
-        await _sender.SettleAsync(move.To);
-        await _sender.AddParentsAsync(move.To);
-        while (source.Kind == TreeEntryKind.File)
-        {
-            if (_tracker.Observe(move.Entry, followsSuccessor: false) is not { } seen)
-            {
-                return false;
-            }
-
-            try
-            {
-                using ILocalFile? file = seen.IsDatabase ? null : _context.Local.Open(seen.Path, isWritable: false);
-                ObservationCheck check = _tracker.Check(seen, _cut, TreeScope.None);
-                if (check == ObservationCheck.Valid && file is not null && _tracker.FindDisplacement(move.Entry) == 0)
-                {
-                    await _files.SendAsync(file, seen, move.From, move, cancellation);
-                    return true;
-                }
-
-                if (check == ObservationCheck.Renamed)
-                {
-                    continue;
-                }
-            }
-            catch (IOException exception)
-            {
-                Fail(exception);
-                _tracker.AbandonMoves();
-            }
-
-            // The file is gone. If it has only left for an unknown place, its last version must survive in the tree.
-            if (_tracker.FindDisplacement(move.Entry) == 0 || _tracker.IsStale(_cut))
-            {
-                return false;
-            }
-
-            break;
-        }
-
-        await _sender.AddMoveAsync(move.From, move.To);
-        return true;
-    }
-
-    // Returns false if a pending move must be applied first.
-    private async ValueTask<bool> TrySendAsync(DirtyPath entry, CancellationToken cancellation)
-    {
-        if (_tracker.Observe(entry, followsSuccessor: true) is not { } seen)
-        {
-            return true;
-        }
-
-        await _sender.SettleAsync(seen.Path);
-        LocalStatus status = _context.Local.Stat(seen.Path);
-        bool isDirectory = status.Kind == LocalKind.Directory;
-        bool isIgnored = _tracker.IsIgnored(seen.Path, isDirectory);
-        using ILocalFile? file =
-            status.Kind == LocalKind.File && !isIgnored ? _context.Local.Open(seen.Path, isWritable: false) : null;
-        byte[]? target = status.Kind == LocalKind.Link ? _context.Local.ReadLink(seen.Path) : null;
-        ObservationCheck check = _tracker.Check(seen, _cut, isDirectory ? TreeScope.Entry : TreeScope.Subtree);
-        if (check == ObservationCheck.Renamed)
-        {
-            return Planted.RenameNotFollowed;
-        }
-
-        bool exists = status.Kind is not (LocalKind.Missing or LocalKind.Special);
-        long displacedAt = exists ? FindDisplacement(seen.Path, isDirectory) : 0;
-        if (
-            check == ObservationCheck.Lost
-            || displacedAt > _cut.Sequence
-            || (exists && _sender.Held.Contradicts(seen.Path, isDirectory))
-            || (file is not null && _owed.TryPostpone(_tracker.FindBackup(seen.Entry)))
-        )
-        {
-            _owed.Miss(seen.Entry);
-            return true;
-        }
-
-        if (displacedAt > 0)
-        {
-            _sender.Held.Begin(new HeldChange(seen.Entry, status.Inode, displacedAt));
-        }
-
-        try
-        {
-            return await TrySendObservedAsync(seen, status, isIgnored, (file, target), cancellation);
-        }
-        finally
-        {
-            _sender.Held.End();
-        }
-    }
-
-    private async ValueTask<bool> TrySendObservedAsync(
-        Observation seen,
-        LocalStatus status,
-        bool isIgnored,
-        (ILocalFile? File, byte[]? Target) contents,
+    /// <inheritdoc cref="FileStager.StageAheadAsync"/>
+    internal async Task<long?> StageAheadAsync(
+        TreePath target,
+        ILocalFile file,
+        long offset,
         CancellationToken cancellation
     )
     {
-        _context.Tree.TryFind(seen.Path, out TreeEntry old);
-        if (seen.IsDatabase && status.Kind == LocalKind.File && old.Kind == TreeEntryKind.Directory)
+        try
         {
-            // A new database has taken a directory's name, and a commit can replace only a file.
-            await _sender.AddPublishAsync(seen.Path, status.Attributes, default);
+            return await _files.StageAheadAsync(target, file, offset, cancellation);
         }
-
-        bool removesDirectory = old.Kind == TreeEntryKind.Directory && status.Kind != LocalKind.Directory;
-        if (isIgnored || (removesDirectory && IsProtected(seen.Path)))
+        catch (Exception exception) when (exception is BatchRefusedException or IOException)
         {
-            _sender.WhenApplied(() => _tracker.Confirm(seen));
-            return true;
-        }
-
-        if (status.Kind is LocalKind.Missing or LocalKind.Special)
-        {
-            AddMissing(seen, status, old);
-            return true;
-        }
-
-        if (!seen.Path.IsValid)
-        {
-            throw new IOException(
-                $"Could not replicate {_context.Local.Describe(seen.Path)}: the path is longer than "
-                    + $"{TreePath.BytesMax} bytes."
-            );
-        }
-
-        if (status.Kind == LocalKind.Directory)
-        {
-            await SendDirectoryAsync(seen, status, old);
-        }
-        else if (contents.Target is { } target)
-        {
-            await _files.SendLinkAsync(seen.Path, status, target);
-        }
-        else if (contents.File is { } file)
-        {
-            await ImportedDatabases.HoldAsync(_context, _sender, seen, file);
-            await _files.SendAsync(file, seen, seen.Path, move: null, cancellation);
-            return true;
-        }
-        else
-        {
-            // The file was deleted or replaced between two calls.
-            return false;
-        }
-
-        _sender.WhenApplied(() => _tracker.Confirm(seen));
-        return true;
-    }
-
-    // Only an outside process can remove a directory that has a database. The supervisor then ends the run.
-    private bool IsProtected(TreePath directory) => directory.IsRoot || _tracker.ContainsDatabase(directory);
-
-    private void AddMissing(Observation seen, in LocalStatus status, in TreeEntry old)
-    {
-        if (status.Kind == LocalKind.Special && _skipped.Length < SkippedMax && !_skipped.Contains(seen.Path))
-        {
-            _skipped = [.. _skipped, seen.Path];
-        }
-
-        bool isCreated = _sender.IsDirectory(seen.Path) || _sender.Held.Directories.Contains(seen.Path);
-        if (old.Kind == TreeEntryKind.Free && !isCreated)
-        {
-            _sender.WhenApplied(() => _tracker.Confirm(seen));
-        }
-        else
-        {
-            _missing.Add(seen);
+            // The round that follows the file's arrival reports the failure.
+            await AbortAsync(exception as BatchRefusedException);
+            return null;
         }
     }
 
-    private async ValueTask SendDirectoryAsync(Observation seen, LocalStatus status, TreeEntry old)
+    private async Task<string?> CaptureAsync(
+        IApplicationControl? application,
+        Action admit,
+        CancellationToken cancellation
+    )
     {
-        if (old.Kind != TreeEntryKind.Directory)
+        (int pauses, long previousBytes) = (0, long.MaxValue);
+        try
         {
-            await _sender.AddParentsAsync(seen.Path);
-            await _sender.AddDirectoryAsync(seen.Path, status.Attributes);
-            return;
-        }
-
-        if (old.Attributes != status.Attributes)
-        {
-            await _sender.AddAttributesAsync(seen.Path, status.Attributes);
-        }
-
-        if (seen.IsScanned && _context.Tree.List(seen.Path) is { Count: > 0 } children)
-        {
-            HashSet<TreePath> names = [.. (_context.Local.List(seen.Path) ?? []).Select(static n => new TreePath(n))];
-            foreach ((byte[] name, TreeEntry child) in children.Where(each => !names.Contains(new TreePath(each.Name))))
+            for (int passes = 1; ; passes++)
             {
-                if (
-                    _tracker.MarkMissing(seen.Path.Child(name), child.Kind == TreeEntryKind.Directory, _cut) is { } gone
-                )
+                admit();
+                long bytes = await ReadAsync(cancellation);
+                Awaited = _tracker.Databases.FindReplaced();
+                TreePath? unwatched = _reader.Unwatched.FindChanged();
+
+                // An event follows its call, so a change that the pass has seen may not have been reported yet.
+                await (application?.SettleAsync(cancellation) ?? default);
+                Disturbance disturbance = _tracker.FindDisturbance();
+
+                // Without events, only a pause proves that no file has changed since it was read.
+                bool isBlind = _tracker.HasUnwatched && application is not null && pauses < FullPause;
+                bool isExact =
+                    disturbance == Disturbance.None
+                    && unwatched is null
+                    && (!isBlind || (_reader.Failure is null && new Publication(_context, _reader.Draft).IsEmpty));
+                bool isRenamed = disturbance == Disturbance.Names || unwatched is not null;
+                if (isExact || pauses >= (isRenamed ? RenamedPassesMax : WrittenPassesMax))
                 {
-                    _work.Enqueue(gone);
+                    return DescribeFailure(unwatched);
+                }
+
+                // While each pass is much shorter than the previous one, staging still shortens the pause.
+                bool isCatchingUp = bytes > _context.SmallFileBytes && bytes < previousBytes / 2;
+                previousBytes = bytes;
+                if (pauses > 0 || isBlind || (passes >= PassesBeforePause && !isCatchingUp))
+                {
+                    do
+                    {
+                        await (
+                            ++pauses <= FullPause && application is not null
+                                ? application.PauseAsync(cancellation)
+                                : default
+                        );
+                    } while (isBlind && pauses < FullPause);
+                    _sender.IsBuffering = application is not null;
                 }
             }
         }
+        finally
+        {
+            _sender.IsBuffering = false;
+            if (pauses > 0)
+            {
+                application?.Resume();
+            }
+        }
     }
 
-    private async Task DeleteAsync(bool isCutSent)
+    // Makes one pass, and returns the number of bytes that it has compared.
+    private async ValueTask<long> ReadAsync(CancellationToken cancellation)
     {
-        foreach (Observation seen in _missing)
+        (long readBytes, long stagedBytes) = (_files.ReadBytes, _sender.StagedBytes);
+        _reader.BeginPass();
+        while (await _reader.TryReadNextAsync(cancellation))
         {
-            if (_tracker.MayDelete(seen, _cut, isCutSent) && !_tracker.ContainsDatabase(seen.Path))
+            if (
+                _context.PublishesInParts
+                && _reader.Failure is null
+                && (
+                    _reader.Draft.Additions >= ImportedEntriesMax
+                    || _sender.StagedBytes - stagedBytes >= ImportedBytesMax
+                )
+            )
             {
-                await _sender.AddDeleteAsync(seen.Path);
-                _sender.WhenApplied(() => _tracker.Confirm(seen));
+                stagedBytes = _sender.StagedBytes;
+                await TryPublishAsync();
             }
         }
 
-        _missing.Clear();
-        await _sender.FlushAsync();
+        return _files.ReadBytes - readBytes;
     }
 
-    private async ValueTask<bool> StreamFileAsync(DirtyPath entry, int sliceBytes, CancellationToken cancellation)
+    private string? DescribeFailure(TreePath? unwatched) =>
+        _tracker.Remounted is { } mount ? $"A file system was mounted or unmounted at {_context.Local.Describe(mount)}."
+        : _reader.Failure is { } failure
+            ? $"{failure.Message} Make the file readable for Graft, delete it, or skip it with --exclude."
+        : unwatched is { } directory
+            ? $"Could not replicate {_context.Local.Describe(directory)}. The limit on inotify watches was "
+                + "reached, and the directory changes faster than Graft can scan it. Raise the limit with sysctl "
+                + "fs.inotify.max_user_watches, or skip the directory with --exclude."
+        : null;
+
+    // Returns false if the directories must be captured again.
+    private async ValueTask<bool> TryPublishAsync()
     {
-        if (_tracker.Observe(entry, followsSuccessor: false) is not { IsDatabase: false } seen)
+        var publication = new Publication(_context, _reader.Draft);
+        _deletions = publication.OnlyDeletes ? publication.Structure : null;
+
+        // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
+        // deletions follow the publication, so that the tree briefly has too many files instead of too few.
+        bool fits = _sender.CanPublish(publication.Structure);
+        if (!fits && _reader.Draft.Moved.Count > 0)
         {
+            _reader.Origins.AllowsMoves = false;
+            await AbortAsync(null);
             return false;
         }
 
-        try
-        {
-            await _sender.SettleAsync(seen.Path);
-            using ILocalFile? file = _context.Local.Open(seen.Path, isWritable: false);
-
-            // Anything unusual is left to the next round, which the same event has scheduled.
-            if (
-                file is null
-                || _tracker.Check(seen, _cut, TreeScope.Subtree) != ObservationCheck.Valid
-                || entry.RequiredAt > _cut.Sequence
-                || _tracker.IsUnwatched(seen.Path.Parent)
-                || _sender.IsDirectory(seen.Path)
-                || FindDisplacement(seen.Path, isDirectory: false) > 0
-            )
-            {
-                return false;
-            }
-
-            long size = file.Stat().Size;
-            if (size > _context.SmallFileBytes && !IsShortTail(seen, size))
-            {
-                return await _files.SendSliceAsync(file, seen, sliceBytes, cancellation);
-            }
-
-            await _files.SendAsync(file, seen, seen.Path, move: null, cancellation);
-        }
-        catch (IOException exception)
-        {
-            Fail(exception);
-        }
-
-        return false;
+        await _sender.PublishAsync(
+            fits ? publication.Structure : [],
+            publication.Contents,
+            publication.Nodes.Select(static node => node.File?.Upload ?? 0),
+            _files.EndDraft()
+        );
+        await (fits ? default : _sender.ApplyAsync(publication.Structure));
+        Array.ForEach(publication.Nodes, Record);
+        (_reader.Draft, _deletions) = (new TreeDraft(), null);
+        return true;
     }
 
-    // A log that has just become large gets its one complete comparison while that is still cheap.
-    private bool IsShortTail(in Observation seen, long size) =>
-        (seen.IsAppendOnly || (size <= 2L * _context.SmallFileBytes && _tracker.NeedsPrefix(seen.Path)))
-        && _context.Tree.TryFind(seen.Path, out TreeEntry entry)
-        && size - entry.Size <= _context.SmallFileBytes;
+    private void Record(DraftNode node)
+    {
+        if (
+            node is { Status.Kind: LocalKind.File, File: null }
+            || !_context.Tree.TryFind(node.Path, out TreeEntry entry)
+        )
+        {
+            return;
+        }
+
+        _inodes.Add(entry, node.Status.Inode, node.File is { IsPatched: true });
+        if (node.File is { IsPatched: true })
+        {
+            // The periodic scan and the end of the run compare the rest of the file.
+            _context.Manifest.Forget(node.Path, node.Status);
+        }
+        else if (entry.Kind is TreeEntryKind.File or TreeEntryKind.Link)
+        {
+            _context.Manifest.Add(node.Path, node.Status, entry.Version);
+        }
+    }
+
+    private async ValueTask AbortAsync(BatchRefusedException? refused)
+    {
+        IsRunOver |= refused is { IsRunOver: true };
+        _reader.Draft = new TreeDraft();
+        _files.Abort();
+        _tracker.Rewind(scansAll: refused is { IsPartial: true });
+        await _sender.AbortAsync();
+    }
+
+    // A full disk accepts only deletions. The application's deletions may depend on its other changes.
+    private async ValueTask FreeSpaceAsync()
+    {
+        IEnumerable<PlannedOperation> outside = _tracker
+            .ListIndependentDeletions()
+            .Where(path => _context.Tree.TryFind(path, out _) && !_tracker.IsIgnored(path, isDirectory: false))
+            .Select(static path => new PlannedOperation(path, batch => batch.TryAddDelete(path)));
+        try
+        {
+            await (IsRunOver ? default : _sender.ApplyAsync(_deletions ?? outside));
+        }
+        catch (BatchRefusedException refused)
+        {
+            await AbortAsync(refused);
+        }
+    }
 }

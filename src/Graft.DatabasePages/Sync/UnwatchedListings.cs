@@ -11,22 +11,15 @@ internal sealed class UnwatchedListings(SyncContext context)
 
     internal void Clear() => _listings.Clear();
 
-    /// <summary>Records a directory that is about to be listed.</summary>
-    /// <returns>
-    /// A set that must receive the paths and inode numbers of the entries, if the directory's timestamps are so recent
-    /// that another change may not advance them.
-    /// </returns>
-    internal HashSet<(TreePath, ulong)>? Add(TreePath directory)
+    /// <summary>Lists a directory, and records its state.</summary>
+    internal IReadOnlyList<byte[]>? List(TreePath directory)
     {
+        // If the timestamps are recent, another change may not advance them.
         long recentNs = context.NowNs - SyncContext.TimestampErrorNs;
         LocalStatus status = context.Local.Stat(directory);
-        if (status.Kind != LocalKind.Directory)
-        {
-            return null;
-        }
-
-        _listings.Add((directory, status, status.ChangedNs >= recentNs ? [] : null));
-        return _listings[^1].Entries;
+        IReadOnlyList<byte[]>? names = context.Local.List(directory);
+        _listings.Add((directory, status, status.ChangedNs >= recentNs ? [.. Identify(directory, names)] : null));
+        return names;
     }
 
     /// <summary>Returns a directory that has changed since it was listed.</summary>
@@ -34,8 +27,19 @@ internal sealed class UnwatchedListings(SyncContext context)
     {
         foreach ((TreePath directory, LocalStatus status, HashSet<(TreePath, ulong)>? entries) in _listings)
         {
-            if (context.Local.Stat(directory) != status || (entries is not null && !entries.SetEquals(List(directory))))
+            try
             {
+                if (
+                    context.Local.Stat(directory) != status
+                    || entries?.SetEquals(Identify(directory, context.Local.List(directory))) == false
+                )
+                {
+                    return directory;
+                }
+            }
+            catch (IOException)
+            {
+                // The next pass reports the failure.
                 return directory;
             }
         }
@@ -43,8 +47,6 @@ internal sealed class UnwatchedListings(SyncContext context)
         return null;
     }
 
-    private IEnumerable<(TreePath, ulong)> List(TreePath directory) =>
-        (context.Local.List(directory) ?? [])
-            .Select(name => directory.Child(name))
-            .Select(path => (path, context.Local.Stat(path).Inode));
+    private IEnumerable<(TreePath, ulong)> Identify(TreePath directory, IReadOnlyList<byte[]>? names) =>
+        (names ?? []).Select(name => directory.Child(name)).Select(path => (path, context.Local.Stat(path).Inode));
 }

@@ -139,6 +139,6 @@ internal sealed partial class BatchApplier
         string? CheckPlace(TreePath path) =>
             CheckPath(path)
             ?? (directories.Contains(path.Parent) ? null : CheckParent(path))
-            ?? (View.Find(path) is null && ++entries > limits.EntriesMax ? TooMany(path) : null);
+            ?? (View.Find(path) is null && ++entries > limits.EntriesMax ? limits.DescribeTooMany(path) : null);
     }
 }

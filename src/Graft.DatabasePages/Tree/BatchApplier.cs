@@ -85,26 +85,13 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
         );
 
     private string? CheckTarget(TreePath path) =>
-        CheckParent(path) ?? (View.EntryCount >= limits.EntriesMax && View.Find(path) is null ? TooMany(path) : null);
-
-    private string TooMany(TreePath path) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"'{path}' can't be stored, because the limit of {limits.EntriesMax:N0} replicated files and "
-                + $"directories is reached. Delete files, or skip some with --exclude."
-        );
+        CheckParent(path)
+        ?? (View.EntryCount >= limits.EntriesMax && View.Find(path) is null ? limits.DescribeTooMany(path) : null);
 
     private string? CheckSpace(long bytes) =>
         state.Heap.UsedBytes + (BlockHeap.CountBlocks(bytes) * TreeBatch.BlockBytes) > limits.BytesMax
-            ? TooLarge()
+            ? limits.DescribeTooLarge()
             : null;
-
-    private string TooLarge() =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"The replicated files would exceed the limit of {limits.BytesMax:N0} bytes. Delete files, or skip some "
-                + $"with --exclude."
-        );
 
     private string? PutDirectory(in TreeOperation operation, ulong version)
     {
@@ -133,7 +120,8 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
         string? problem =
             operation.Upload == 0 ? "An upload's number must not be zero."
             : upload is null && state.StagedCount >= limits.EntriesMax ? "Too many uploads are unpublished."
-            : ((long)operation.Block * TreeBatch.BlockBytes) + operation.Bytes.Length > limits.BytesMax ? TooLarge()
+            : ((long)operation.Block * TreeBatch.BlockBytes) + operation.Bytes.Length > limits.BytesMax
+                ? limits.DescribeTooLarge()
             : CheckSpace(operation.Bytes.Length);
         if (problem is null)
         {
@@ -149,7 +137,7 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
         TreeNode? patched = operation.BaseVersion == 0 ? null : View.Find(operation.Path);
         if (operation.Size > (ulong)limits.BytesMax)
         {
-            return TooLarge();
+            return limits.DescribeTooLarge();
         }
 
         if ((upload?.Blocks ?? 0) != operation.Block)

@@ -21,6 +21,14 @@ internal abstract class TreeReader : ITreeReader
         return entry.Kind != TreeEntryKind.Free;
     }
 
+    public TreePath? FindPath(int id, ulong version)
+    {
+        TreeView view = View;
+        return id < view.Nodes.Count && view.Nodes[id] is { } node && node.Version == version
+            ? view.PathOf(node)
+            : null;
+    }
+
     public IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory)
     {
         TreeView view = View;

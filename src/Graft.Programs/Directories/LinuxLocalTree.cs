@@ -16,7 +16,6 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     private const int DirectoryFlags = FileCalls.DirectoryOnly | FileCalls.DoNotFollow;
 
     private readonly Dictionary<TreePath, Root> _roots = [];
-    private readonly WriterSearch _writers = new();
     private readonly SharedFileSystems? _shared;
 
     /// <summary>Opens and locks the directories, and creates missing ones.</summary>
@@ -185,48 +184,8 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     public IFileWatcher CreateWatcher() => new InotifyWatcher(this);
 
-    public FileWriter? FindWriter(TreePath path, FileWriter known)
-    {
-        try
-        {
-            return TryStat(path, out FileCalls.RawStatus file) && file.Kind == LocalKind.File
-                ? _writers.Find(file, known)
-                : null;
-        }
-        catch (IOException)
-        {
-            // Commits then wait for the file, and the attempt to read it reports the failure.
-            return null;
-        }
-    }
-
-    public IReadOnlyList<WrittenFile> FindWriters(TreePath path, int process)
-    {
-        try
-        {
-            return TryStat(path, out FileCalls.RawStatus file) && file.Kind == LocalKind.File
-                ?
-                [
-                    .. WriterSearch
-                        .List(process)
-                        .Where(each => each.File.IsSameFile(file))
-                        .Select(each => new WrittenFile(
-                            each.Writer,
-                            file.ToLocal(_roots[path.Root].Device),
-                            WriterSearch.IsAppend(each.Writer)
-                        )),
-                ]
-                : [];
-        }
-        catch (IOException)
-        {
-            // Commits then wait for the file, and the attempt to read it reports the failure.
-            return [];
-        }
-    }
-
     public IEnumerable<ulong> ListWritten(TreePath root) =>
-        WriterSearch.List(0).Select(each => each.File.ToLocal(_roots[root].Device).Inode);
+        WriterSearch.List().Select(file => file.ToLocal(_roots[root].Device).Inode);
 
     /// <summary>Opens the directories that have replaced roots, and creates missing ones.</summary>
     /// <returns>Whether any root was replaced.</returns>

@@ -70,7 +70,7 @@ internal sealed class CommitRouter(
             if (message.IsYes)
             {
                 // The file is empty, and its first transaction is about to write it.
-                databases.Hints?.Add(FileHint.Promoted, 0, TreePath.Of(name));
+                databases.Hints?.Add(FileHint.PromotedEmpty, 0, TreePath.Of(name));
             }
 
             Bind(position, name);

@@ -322,7 +322,6 @@ internal sealed class ProgramRunner(
                 logger
             );
             mayHaveProcesses = true;
-            tracked?.Sync.HasUnreadHint = program.HasUnreadHint;
             tracked?.Start(
                 root => program.Foreign(directories!.Locate(root), "The path no longer leads to the same directory."),
                 program.Fail

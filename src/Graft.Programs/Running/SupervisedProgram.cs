@@ -166,9 +166,6 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     /// </summary>
     internal void Execute(Socket caller) => Link.Execute(caller);
 
-    /// <inheritdoc cref="SyncContext.HasUnreadHint"/>
-    internal bool HasUnreadHint(TreePath path) => _unreadHints?.MayContain(path.Bytes.Span) == true;
-
     public void Foreign(string path, string reason)
     {
         HasForeignFile = true;

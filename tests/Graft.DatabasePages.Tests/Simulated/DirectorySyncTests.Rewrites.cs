@@ -37,7 +37,7 @@ public sealed partial class DirectorySyncTests
         int rewrites = 0;
         _files.Opening = path =>
         {
-            if (path == file.Path && ++rewrites < 100)
+            if (path == file.Path && !_supervisor.IsPaused && ++rewrites < 100)
             {
                 Save("doc", 2);
                 Save("doc~", 2);
@@ -51,7 +51,7 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
-    public async Task A_commit_waits_for_a_postponed_file_that_moves_into_a_new_directory()
+    public async Task A_commit_waits_for_a_rewritten_file_that_moves_into_a_new_directory()
     {
         await CommitAsync();
         ModelInode file = Save("doc", 1);
@@ -61,7 +61,7 @@ public sealed partial class DirectorySyncTests
             if (path == "r/doc" && ++opens == 1)
             {
                 Save("other", 2);
-                Open(file, Parent, 3);
+                Open(file);
                 _files.Write(file, [.. file.Data, 1]);
             }
             else if (path == "r/doc" && opens == 2)
@@ -111,7 +111,7 @@ public sealed partial class DirectorySyncTests
     private ModelInode Save(string name, byte value)
     {
         ModelInode file = _files.Find($"r/{name}") ?? _files.Add(_files.Root, name, LocalKind.File);
-        ModelDescriptor descriptor = file.Descriptors.FirstOrDefault() ?? Open(file, Parent, 3);
+        ModelDescriptor descriptor = file.Descriptors.FirstOrDefault() ?? Open(file);
         _files.Write(file, [.. Enumerable.Repeat(value, 3 * Small)]);
         _files.Close(descriptor, Parent);
         return file;
@@ -119,7 +119,7 @@ public sealed partial class DirectorySyncTests
 
     private void Truncate(ModelInode file)
     {
-        Open(file, Parent, 3);
+        Open(file);
         _files.Write(file, []);
     }
 }

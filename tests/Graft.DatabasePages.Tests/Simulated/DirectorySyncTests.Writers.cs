@@ -6,46 +6,40 @@ namespace Graft.DatabasePages.Tests.Simulated;
 public sealed partial class DirectorySyncTests
 {
     private const int Parent = 100;
-    private const int Child = 101;
 
     private bool IsCommitImmediate => _sync.WaitAsync(CancellationToken.None).AsTask().IsCompleted;
 
     [Theory]
-    [InlineData(Parent)]
-    [InlineData(200)]
-    public async Task A_commit_waits_for_one_of_two_descriptors_that_a_child_still_holds(int otherProcess)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_commit_waits_for_an_overwrite_in_an_open_file_and_reads_only_a_reported_range(bool isReported)
     {
         ModelInode file = WriteLarge(_files.Root, "a");
-        ModelDescriptor first = Open(file, Parent, 3);
-        Open(file, otherProcess, 4);
+        Open(file);
         await CommitAsync();
-        Overwrite(file, 1);
-        bool wasImmediate = IsCommitImmediate;
+        long before = _files.ReadBytes;
 
-        first.Processes.Add(Child);
-        _files.Close(first, Parent);
+        _files.Write(
+            file,
+            [.. file.Data.AsSpan(0, Small), 1, .. file.Data.AsSpan(Small + 1)],
+            isReported ? [(Small, Small + 1)] : null
+        );
         await CommitAsync();
 
-        Assert.True(wasImmediate);
         Assert.Equal(file.Data, _log.Read(file.Path));
+        Assert.Equal(isReported ? TreeBatch.BlockBytes : file.Data.Length, _files.ReadBytes - before);
     }
 
     [Fact]
-    public async Task A_commit_waits_for_a_closed_file_whose_next_open_has_an_unread_hint()
+    public async Task A_write_that_nothing_reported_is_sent_at_the_end_of_the_run()
     {
         ModelInode file = WriteLarge(_files.Root, "a");
-        ModelDescriptor first = Open(file, Parent, 3);
-        await SyncAsync(file);
-        Overwrite(file, 1);
-        bool wasImmediate = IsCommitImmediate;
-
-        first.Processes.Add(Child);
-        _files.Close(first, Parent);
-        file.Descriptors.Add(new ModelDescriptor(file, isAppend: false) { Processes = { Parent } });
-        _sync.HasUnreadHint = static path => path == TreePath.Of("r/a");
         await CommitAsync();
 
-        Assert.True(wasImmediate);
+        _files.Write(file, [1, .. file.Data], reported: []);
+        await CommitAsync();
+        await _sync.EndAsync(mayFlush: true, CancellationToken.None);
+
         Assert.Equal(file.Data, _log.Read(file.Path));
     }
 
@@ -61,100 +55,26 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(expected, await _sync.WaitAsync(CancellationToken.None));
     }
 
-    [Fact]
-    public async Task A_commit_waits_for_a_descriptor_that_was_opened_before_a_move_into_a_new_directory()
-    {
-        ModelInode file = WriteLarge(_files.Root, "a");
-        ModelDescriptor first = Open(file, Parent, 3);
-        first.Processes.Add(Child);
-        _files.Rename(file, AddDirectory("new"), "a");
-        await CommitAsync();
-
-        Open(file, 200, 3);
-        Overwrite(file, 1);
-        _files.Close(first, Parent);
-        await CommitAsync();
-
-        Assert.Equal(file.Data, _log.Read(file.Path));
-    }
-
-    [Fact]
-    public async Task An_overwrite_through_a_descriptor_without_a_hint_is_not_mistaken_for_an_append()
-    {
-        ModelInode file = WriteLarge(_files.Root, "a");
-        var inherited = new ModelDescriptor(file, isAppend: false) { Processes = { 200 } };
-        file.Descriptors.Add(inherited);
-        Open(file, Parent, 3, isAppend: true);
-        await SyncAsync(file);
-
-        Overwrite(file, 1);
-        _files.Write(file, [.. file.Data, 2]);
-        _files.Close(inherited, 200);
-        await CommitAsync();
-
-        Assert.Equal(file.Data, _log.Read(file.Path));
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Only_the_tail_of_a_log_is_compared_until_it_is_truncated(bool isTruncated)
-    {
-        ModelInode log = WriteLarge(_files.Root, "a");
-        Open(log, Parent, 3, isAppend: true);
-        await SyncAsync(log);
-        long before = _files.ReadBytes;
-
-        if (isTruncated)
-        {
-            _sync.Add(FileHint.Truncating, Parent, TreePath.Of(log.Path));
-            Overwrite(log, 1);
-        }
-
-        _files.Write(log, [.. log.Data, 2]);
-        await SyncAsync(log);
-
-        Assert.Equal(log.Data, _log.Read(log.Path));
-        Assert.Equal(isTruncated, _files.ReadBytes - before > Small);
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task An_open_log_delays_no_commit_and_is_not_read_again_whatever_its_link_count(int links)
+    public async Task Only_the_tail_of_a_log_is_read_even_if_it_is_closed_renamed_or_linked(int links)
     {
         ModelInode log = WriteLarge(_files.Root, "a");
         log.Links = (ulong)links;
-        Open(log, Parent, 3, isAppend: true);
-        await SyncAsync(log);
+        await CommitAsync();
         long before = _files.ReadBytes;
 
-        // The event of a write can follow the round that has sent its data.
-        _files.Write(log, log.Data);
-        bool wasImmediate = IsCommitImmediate;
-        await SyncAsync(log);
-
-        Assert.True(wasImmediate);
-        Assert.InRange(_files.ReadBytes - before, 0, Small);
-    }
-
-    [Fact]
-    public async Task A_log_that_its_opener_has_left_to_a_child_stops_delaying_commits()
-    {
-        ModelInode log = WriteLarge(_files.Root, "a");
-        ModelDescriptor descriptor = Open(log, Parent, 3, isAppend: true);
-        descriptor.Processes.Add(Child);
-        _files.Close(descriptor, Parent);
-        _clock.Advance(TimeSpan.FromSeconds(1));
-        for (int i = 0; i < 3; i++)
+        foreach (string name in (string[])["b", "c"])
         {
-            _files.Write(log, [.. log.Data, 1]);
+            _files.Write(log, [.. log.Data, 2], reported: []);
+            _files.Close(Open(log), Parent);
+            _files.Rename(log, _files.Root, name);
             await CommitAsync();
         }
 
-        _files.Write(log, [.. log.Data, 2]);
-
-        Assert.True(IsCommitImmediate);
+        Assert.Equal(log.Data, _log.Read(log.Path));
+        Assert.InRange(_files.ReadBytes - before, 0, TreeBatch.BlockBytes);
     }
 
     [Fact]
@@ -204,10 +124,9 @@ public sealed partial class DirectorySyncTests
         Assert.Equal((false, true, false), (wasReported, _sync.HasUnwatchedLinks, _sync.HasUnwatched));
     }
 
-    private ModelDescriptor Open(ModelInode file, int process, int number, bool isAppend = false)
+    private static ModelDescriptor Open(ModelInode file)
     {
-        _sync.Add(isAppend ? FileHint.OpenedToAppend : FileHint.Opened, process, TreePath.Of(file.Path));
-        file.Descriptors.Add(new ModelDescriptor(file, isAppend) { Number = number, Processes = { process } });
+        file.Descriptors.Add(new ModelDescriptor(file, isAppend: false) { Processes = { Parent } });
         return file.Descriptors[^1];
     }
 
@@ -218,15 +137,5 @@ public sealed partial class DirectorySyncTests
         file.Descriptors.Add(new ModelDescriptor(file, isAppend: false) { Processes = { Parent } });
         _sync.Add(FileHint.Linked, LinkedFiles.NumberOf(file.Number), TreePath.Of(file.Path));
         return file;
-    }
-
-    // The change is beyond the first slice of an open file, and before the tail of a log.
-    private void Overwrite(ModelInode file, byte value) =>
-        _files.Write(file, [.. file.Data.AsSpan(0, Small), value, .. file.Data.AsSpan(Small + 1)]);
-
-    private Task SyncAsync(ModelInode file)
-    {
-        _sync.Add(FileHint.Synced, Parent, TreePath.Of(file.Path));
-        return CommitAsync();
     }
 }

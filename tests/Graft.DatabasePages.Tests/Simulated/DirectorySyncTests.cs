@@ -7,6 +7,7 @@ namespace Graft.DatabasePages.Tests.Simulated;
 public sealed partial class DirectorySyncTests : IAsyncLifetime
 {
     private const int Small = 16 << 10;
+    private const int EntriesMax = 700;
 
     private readonly ModelClock _clock = new();
     private readonly FileManifest _manifest = new(new MemoryDisk());
@@ -14,6 +15,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     private ModelFileSystem _files = null!;
     private LocalPageLog _log = null!;
     private DirectorySync _sync = null!;
+    private ModelSupervisor _supervisor = null!;
 
     public async ValueTask InitializeAsync()
     {
@@ -29,11 +31,13 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         )
         {
             SmallFileBytes = Small,
+            Limits = new TreeLimits { EntriesMax = EntriesMax },
         };
         PageRun run = await _log.BeginRunAsync();
         await DirectoryImport.RunAsync(context, run, [], CancellationToken.None);
         _sync = new DirectorySync(context, run) { Replaced = path => _replaced.Add(path.ToString()) };
         await _sync.BeginAsync(CancellationToken.None);
+        _sync.Application = _supervisor = new ModelSupervisor(_files);
     }
 
     public async ValueTask DisposeAsync()
@@ -50,7 +54,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         ModelInode file = Stage();
         _files.Opening = path =>
         {
-            if (path == file.Path && staged < 100)
+            if (path == file.Path && !_supervisor.IsPaused)
             {
                 _files.Rename(file, _files.Add(_files.Root, $"done{staged}", LocalKind.Directory), "file");
                 file = Stage();
@@ -72,11 +76,11 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     {
         ModelInode log = Write(_files.Root, [.. Enumerable.Repeat((byte)1, 20 * Small)]);
         await CommitAsync();
-        _sync.Add(FileHint.OpenedToAppend, 100, TreePath.Of(log.Path));
-        log.Descriptors.Add(new ModelDescriptor(log, isAppend: true) { Processes = { 100 } });
-        _sync.Add(FileHint.Synced, 100, TreePath.Of(log.Path));
-        await CommitAsync();
-        _files.Write(log, [.. log.Data.AsSpan(0, 9 * Small), (byte)(isEdited ? 2 : 1), .. log.Data.AsSpan(9 * Small)]);
+        _files.Write(
+            log,
+            [.. log.Data.AsSpan(0, 9 * Small), (byte)(isEdited ? 2 : 1), .. log.Data.AsSpan(9 * Small)],
+            reported: []
+        );
         _sync.Add(FileHint.Synced, 100, TreePath.Of(log.Path));
         await CommitAsync();
 
@@ -85,8 +89,8 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         {
             long before = _files.ReadBytes;
             await (_sync.Poll() ? _sync.WorkAsync(CancellationToken.None) : Task.CompletedTask);
-            Assert.True(_sync.WaitAsync(CancellationToken.None).AsTask().IsCompleted, "A commit must not wait.");
-            Assert.InRange(_files.ReadBytes - before, 0, 4 * Small);
+            Assert.True(isEdited || IsCommitImmediate, "A commit must wait only for a change.");
+            Assert.InRange(_files.ReadBytes - before, 0, isEdited ? log.Data.Length : 4 * Small);
             _clock.Advance(TimeSpan.FromMilliseconds(100));
         }
 
@@ -216,7 +220,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         ModelInode file = Stage();
         _files.Opening = path =>
         {
-            if (path == file.Path && staged < 100)
+            if (path == file.Path && !_supervisor.IsPaused)
             {
                 _files.Rename(file, AddDirectory($"done{staged}"), "file");
                 file = Stage();
@@ -240,7 +244,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         _files.Report(FileEventKind.Overflow, "r");
         _files.Opening = _ =>
         {
-            if (++rotations < 100)
+            if (!_supervisor.IsPaused && ++rotations < 100)
             {
                 _files.Rename(_files.Find("r/1")!, _files.Root, "2");
                 _files.Rename(_files.Find("r/0")!, _files.Root, "1");
@@ -331,10 +335,10 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
 
         Action? secondHalf = _files.Exchange(a, b);
         _files.Rename(unrelated, unrelated.Parent!, "renamed");
-        _files.Listing = _ => Interlocked.Exchange(ref secondHalf, null)?.Invoke();
+        _supervisor.Settling = () => Interlocked.Exchange(ref secondHalf, null)?.Invoke();
         if (!isLate)
         {
-            _files.Listing("r");
+            _supervisor.Settling();
         }
 
         await CommitKeepingAsync((a, "r/a"), (b, "r/b"));
@@ -372,10 +376,12 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         return file;
     }
 
-    private async Task CommitAsync()
+    private async Task CommitAsync() => Assert.Null(await TryCommitAsync());
+
+    private async Task<string?> TryCommitAsync()
     {
         Task<string?> barrier = _sync.WaitAsync(CancellationToken.None).AsTask();
         await _sync.WorkAsync(CancellationToken.None);
-        Assert.Null(await barrier);
+        return await barrier;
     }
 }

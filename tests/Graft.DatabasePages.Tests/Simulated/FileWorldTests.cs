@@ -7,7 +7,7 @@ namespace Graft.DatabasePages.Tests.Simulated;
 public sealed class FileWorldTests
 {
     [Fact]
-    public async Task Commits_follow_their_files_and_no_unreplicated_file_is_lost()
+    public async Task The_tree_is_always_a_past_state_and_no_unreplicated_file_is_lost()
     {
         int seeds = TestTier.Size(3, 15, 1000);
         long commits = 0;
@@ -23,16 +23,10 @@ public sealed class FileWorldTests
     }
 
     [Theory]
-    [InlineData(46)]
-    [InlineData(63)]
-    [InlineData(160)]
-    [InlineData(271)]
-    [InlineData(355)]
-    [InlineData(1005)]
-    [InlineData(1599)]
-    [InlineData(1605)]
-    [InlineData(3810)]
-    [InlineData(4737)]
+    [InlineData(13)]
+    [InlineData(17)]
+    [InlineData(26)]
+    [InlineData(76)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using Graft.DatabasePages;
 using Graft.Supervisor;
 using Microsoft.Win32.SafeHandles;
@@ -41,25 +40,6 @@ public sealed partial class ProgramDirectoriesTests
         await _first.CommitAsync();
 
         Assert.Equal(Draw(10), _log.Read("data/upload"));
-    }
-
-    [Fact]
-    public void The_writers_of_a_file_are_listed_with_their_append_flags()
-    {
-        var root = new ProgramRoot("other", Path.Join(_first.Home, "other"));
-        using var tree = new LinuxLocalTree([root]);
-        byte[] path = Encoding.UTF8.GetBytes(Path.Join(root.Path, "log"));
-        using SafeFileHandle plain = File.OpenHandle(Path.Join(root.Path, "log"), FileMode.Create, FileAccess.Write);
-        int appending = FileCalls.Open(FileCalls.WorkingDirectory, path, Linux.ReadWrite | Linux.Append);
-        int reading = FileCalls.Open(FileCalls.WorkingDirectory, path, FileCalls.ReadOnly);
-
-        IReadOnlyList<WrittenFile> found = tree.FindWriters(TreePath.Of("other/log"), Environment.ProcessId);
-        Array.ForEach([appending, reading], FileCalls.Close);
-
-        Assert.Equal(
-            [((int)plain.DangerousGetHandle(), false), (appending, true)],
-            found.OrderBy(static each => each.IsAppend).Select(static each => (each.Writer.Descriptor, each.IsAppend))
-        );
     }
 
     [Fact]

@@ -94,21 +94,15 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_that_is_still_open_delays_no_commit_until_it_is_synced()
+    public async Task A_commit_waits_for_a_file_that_is_still_open()
     {
         _first.Write("upload", "");
         await _first.StartAsync();
-        _first.Hint(FileHint.Opened, "upload");
         using Microsoft.Win32.SafeHandles.SafeFileHandle upload = OpenToWrite("upload");
         await RandomAccess.WriteAsync(upload, Draw(Large), 0, TestContext.Current.CancellationToken);
 
-        ValueTask<string?> whileOpen = _first.Sync.WaitAsync(CancellationToken.None);
-        bool wasImmediate = whileOpen.IsCompleted;
-        _first.Hint(FileHint.Synced, "upload");
         await _first.CommitAsync();
 
-        Assert.True(wasImmediate);
-        Assert.Null(await whileOpen);
         Assert.Equal(Draw(Large), _log.Read("data/upload"));
     }
 
@@ -119,7 +113,6 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
         await _first.StartAsync();
         _log.Applied = () => _ = _log.Read("data/upload")?.Length == Large && complete.TrySetResult();
 
-        _first.Hint(FileHint.Opened, "upload");
         using Microsoft.Win32.SafeHandles.SafeFileHandle upload = OpenToWrite("upload");
         await RandomAccess.WriteAsync(upload, Draw(Large), 0, TestContext.Current.CancellationToken);
         await complete.Task.WaitAsync(TestContext.Current.CancellationToken);
@@ -390,53 +383,20 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
         Assert.Equal(added, tree.ListDatabases());
     }
 
-    [Fact]
-    public async Task A_file_that_an_unknown_process_keeps_writing_delays_only_one_commit()
-    {
-        await _first.StartAsync();
-        using Microsoft.Win32.SafeHandles.SafeFileHandle output = OpenToWrite("output");
-        await RandomAccess.WriteAsync(output, Draw(10), 0, TestContext.Current.CancellationToken);
-        await _first.CommitAsync();
-        byte[]? first = _log.Read("data/output");
-
-        await RandomAccess.WriteAsync(output, Draw(10), 10, TestContext.Current.CancellationToken);
-        Task<string?> second = _first.Sync.WaitAsync(CancellationToken.None).AsTask();
-
-        Assert.True(second.IsCompleted);
-        Assert.Equal(Draw(10), first);
-    }
-
     [Theory]
     [InlineData("")]
     [InlineData("appended")]
-    public async Task An_edit_of_a_large_file_that_is_open_for_appending_is_not_lost(string tail)
+    public async Task An_edit_of_a_large_file_is_replicated_before_the_next_commit(string tail)
     {
         _first.Write("table", Draw(Large));
         await _first.StartAsync();
         byte[] edited = [.. "edit"u8, .. Draw(Large).AsSpan(4), .. Encoding.UTF8.GetBytes(tail)];
 
-        _first.Hint(FileHint.OpenedToAppend, "table");
         using (Microsoft.Win32.SafeHandles.SafeFileHandle table = OpenToWrite("table"))
         {
             await RandomAccess.WriteAsync(table, edited, 0, TestContext.Current.CancellationToken);
         }
 
-        await _first.CommitAsync();
-        await (tail.Length > 0 ? _first.StopAsync() : Task.CompletedTask);
-
-        Assert.Equal(edited, _log.Read("data/table"));
-    }
-
-    [Fact]
-    public async Task A_rewrite_after_a_truncation_is_replicated_before_the_next_commit()
-    {
-        _first.Write("table", Draw(Large));
-        await _first.StartAsync();
-        byte[] edited = [.. "edit"u8, .. Draw(Large).AsSpan(4), .. "appended"u8];
-
-        _first.Hint(FileHint.OpenedToAppend, "table");
-        _first.Hint(FileHint.Truncating, "table");
-        _first.Write("table", edited);
         await _first.CommitAsync();
 
         Assert.Equal(edited, _log.Read("data/table"));

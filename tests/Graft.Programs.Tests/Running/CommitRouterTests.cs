@@ -159,7 +159,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
 
         Send(SupervisorMessage.Database, MessageHeader.Yes, database.Encode());
 
-        Assert.Equal([FileHint.Promoted], _hints);
+        Assert.Equal([FileHint.PromotedEmpty], _hints);
     }
 
     [Fact]

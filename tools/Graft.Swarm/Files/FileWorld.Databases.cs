@@ -7,7 +7,7 @@ internal sealed partial class FileWorld
 {
     private async Task CommitAsync(ActiveRun run, ModelMessage message)
     {
-        var barrier = new CheckedBarrier(this, run, message.Files!);
+        var barrier = new CheckedBarrier(this, run, message.State!.Value);
         var path = TreePath.Of(message.Path);
         string? failure = message.Transaction is { IsFirst: true }
             ? await DatabasePromotion.CompleteAsync(barrier, run.Sync, path, CancellationToken.None)
@@ -32,19 +32,19 @@ internal sealed partial class FileWorld
                 ModelTransaction.PageSize,
                 (uint)numbers.Length
             );
-            failure =
-                await commit.SendAsync(numbers, transaction.Pages, isLast: true) == PageOutcome.Done
-                    ? null
-                    : commit.Reason;
+            PageOutcome outcome = await commit.SendAsync(numbers, transaction.Pages, isLast: true);
+            failure = outcome == PageOutcome.Done ? null : commit.Reason;
             ModelCheck.True(failure is null || HasFaults, $"a commit must not fail without a fault: {failure}");
+            if (outcome == PageOutcome.RunIsOver)
+            {
+                // The outcome is unknown, so the commit never returns.
+                return;
+            }
         }
 
         Note($"pages of {message.Path}: {failure ?? "accepted"}");
         transaction.Decide(failure is null);
-        if (failure is null)
-        {
-            _confirmed[transaction.Version.File] = transaction.Version;
-        }
+        run.Application.History.Check();
     }
 
     // The node keeps reading hints while a commit waits.
@@ -54,7 +54,7 @@ internal sealed partial class FileWorld
         List<ModelMessage> commits = [];
         while (run.Application.Messages.TryDequeue(out ModelMessage? message))
         {
-            if (message.Files is not null)
+            if (message.State is not null)
             {
                 commits.Add(message);
                 continue;
@@ -97,13 +97,13 @@ internal sealed partial class FileWorld
     }
 
     /// <summary>The real barrier, which completes on the simulation's thread once its files are checked.</summary>
-    private sealed class CheckedBarrier(FileWorld world, ActiveRun run, FileDependency[] files) : IFileBarrier
+    private sealed class CheckedBarrier(FileWorld world, ActiveRun run, int state) : IFileBarrier
     {
         public ValueTask<string?> WaitAsync(CancellationToken cancellation)
         {
             world.Note("barrier");
             var outcome = new TaskCompletionSource<string?>();
-            run.Waiting = (run.Sync.WaitAsync(cancellation).AsTask(), files, outcome);
+            run.Waiting = (run.Sync.WaitAsync(cancellation).AsTask(), state, outcome);
             return new ValueTask<string?>(outcome.Task);
         }
     }

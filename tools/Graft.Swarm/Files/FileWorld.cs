@@ -7,8 +7,8 @@ using Graft.Storage;
 namespace Graft.Swarm;
 
 /// <summary>
-/// Simulates a replicated directory on two machines that take turns running an application. The tracker, the rounds,
-/// the mirror, the manifest and the tree are the real ones.
+/// Simulates two replicated directories on two machines that take turns running an application. The tracker, the
+/// rounds, the mirror, the manifest and the tree are the real ones.
 /// </summary>
 /// <remarks>
 /// The application acts between any two of Graft's calls. Runs end cleanly or by a crash, disks fill up, and an
@@ -20,7 +20,9 @@ internal sealed partial class FileWorld
 
     // The limit applies between two decided commits, because each commit needs a scan if there are no watches.
     private const int CallsMax = 200_000;
-    private const int QuietCalls = 1000;
+
+    // A pause ends the passes, unless they are still getting much shorter.
+    private const int PassesMax = 8;
 
     // An application waits for its commits, so it can't produce them faster than the node decides them.
     private const int RoundsMax = 30;
@@ -39,10 +41,6 @@ internal sealed partial class FileWorld
 
     // The contents that the tree has ever had.
     private readonly HashSet<ulong> _replicated = [];
-    private readonly List<byte[]> _settings = [];
-
-    // The files that confirmed commits depend on.
-    private readonly Dictionary<ModelInode, FileDependency> _confirmed = [];
     private LocalPageLog _log = null!;
     private ActiveRun? _run;
     private int _commandsUntilCrash = int.MaxValue;
@@ -63,7 +61,7 @@ internal sealed partial class FileWorld
             $"interleaving {_interleaving}, refusals {_refusals}, queue {queue}, watches {watches}, "
             + $"databases {_databases}";
 
-        ModelFileSystem Create() => new(_clock) { QueueLimit = queue, WatchLimit = watches };
+        ModelFileSystem Create() => new(_clock, "s") { QueueLimit = queue, WatchLimit = watches };
     }
 
     internal string Options { get; }
@@ -104,7 +102,7 @@ internal sealed partial class FileWorld
     {
         machine.Context?.Manifest.Dispose();
         machine.Context = new SyncContext(
-            [Root],
+            [.. machine.Files.Roots.Select(static root => TreePath.Of(root.Name))],
             machine.Files,
             _log.Machine.Tree,
             new FileManifest(machine.Disk),
@@ -123,7 +121,10 @@ internal sealed partial class FileWorld
         PageRun run = await _log.BeginRunAsync();
         if (!TreeMirror.IsComplete(_log.Machine.Tree, Root))
         {
-            var installer = new ModelApplication(active.Files, _random, Note) { SettingsVersions = _settings };
+            var installer = new ModelApplication(active.Files, _random, Note)
+            {
+                History = new DirectoryHistory(active.Files, _log),
+            };
             for (int steps = _random.Next(0, 40); steps > 0; steps--)
             {
                 installer.Step();
@@ -139,13 +140,15 @@ internal sealed partial class FileWorld
         ModelCheck.True(await sync.BeginAsync(CancellationToken.None) is null, "a run must begin");
         var application = new ModelApplication(active.Files, _random, Note)
         {
-            SettingsVersions = _settings,
+            History = new DirectoryHistory(active.Files, _log),
             DatabaseShare = _databases,
         };
-        sync.HasUnreadHint = application.HasUnreadHint;
         rebuilt.ForEach(application.AddDatabase);
+        application.History.Record();
         sync.IdentifyDatabases();
         _run = new ActiveRun(active, sync, application, run);
+        _run.Supervisor.Settling = () => DeliverHints(_run!);
+        sync.Application = _run.Supervisor;
         _commandsUntilCrash = _random.Chance(400) ? _random.Next(1, 60) : int.MaxValue;
         active.Files.Interleave = Interleave;
         for (int turns = _random.Next(10, 60); turns > 0 && _commandsUntilCrash > 0; turns--)
@@ -156,7 +159,6 @@ internal sealed partial class FileWorld
         // The node processes all of the supervisor's messages before a run ends.
         await WorkAsync(_run, isDue: false);
         (active.Files.Interleave, _run) = (null, null);
-        _confirmed.Clear();
         application.Exit();
         bool isClean = _commandsUntilCrash == int.MaxValue;
         _commandsUntilCrash = int.MaxValue;
@@ -189,6 +191,7 @@ internal sealed partial class FileWorld
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
         }
 
+        run.Machine.Files.EndCall();
         Deliver();
         _clock.Advance(
             TimeSpan.FromMilliseconds(
@@ -214,7 +217,7 @@ internal sealed partial class FileWorld
         }
         else if (
             _random.Chance(15)
-            && standby.Files.Root.Walk().LastOrDefault(static each => each.Kind == LocalKind.File) is { } file
+            && standby.Files.Walk().LastOrDefault(static each => each.Kind == LocalKind.File) is { } file
         )
         {
             Note($"an operator edits {file.Path} on the standby");
@@ -229,12 +232,10 @@ internal sealed partial class FileWorld
         {
             Note("work");
             run.Rounds++;
+            int passes = run.Supervisor.Passes;
             await run.Sync.WorkAsync(CancellationToken.None);
-            if (run.Sync.IsPostponed)
-            {
-                DeliverHints(run);
-            }
-
+            ModelCheck.True(run.Supervisor.Passes - passes <= PassesMax, "a round must need only a few passes");
+            ModelCheck.True(!run.Supervisor.IsPaused, "a pause must end with its round");
             Deliver();
         }
 
@@ -246,10 +247,7 @@ internal sealed partial class FileWorld
     private void Interleave(bool isLocked)
     {
         ModelCheck.True(++_calls - _callsAtDecision < CallsMax, "every round must end");
-
-        // Passes without watches need quiet periods.
-        bool isQuiet = _run!.Machine.Files.WatchLimit != int.MaxValue && _calls / QuietCalls % 2 == 1;
-        if (_random.Chance(_interleaving) && _run.Rounds < RoundsMax && !isQuiet)
+        if (_random.Chance(_interleaving) && _run is { Rounds: < RoundsMax, Supervisor.IsPaused: false })
         {
             _run.Application.Step();
             _clock.Advance(TimeSpan.FromMicroseconds(_random.Next(0, 1500)));
@@ -272,7 +270,7 @@ internal sealed partial class FileWorld
         _isDelivering = true;
         while (Decide(run) && run.Application.Messages.TryDequeue(out ModelMessage? message))
         {
-            if (message.Files is not null)
+            if (message.State is not null)
             {
                 run.Commits.Add(CommitAsync(run, message));
             }
@@ -289,7 +287,7 @@ internal sealed partial class FileWorld
     // Returns false while a commit is waiting.
     private bool Decide(ActiveRun run)
     {
-        if (run.Waiting is not ({ IsCompleted: true } barrier, var files, var outcome))
+        if (run.Waiting is not ({ IsCompleted: true } barrier, var state, var outcome))
         {
             return run.Waiting is null && run.Commits is [] or [.., { IsCompleted: true }];
         }
@@ -299,15 +297,11 @@ internal sealed partial class FileWorld
         string? failure = barrier.Result;
 #pragma warning restore VSTHRD002
         Note(failure ?? "confirmed");
-
-        // Without watches, a round gives up if the application keeps changing the directories.
-        bool mayFail = HasFaults || (_interleaving > 0 && run.Machine.Files.WatchLimit != int.MaxValue);
-        ModelCheck.True(failure is null || mayFail, $"a barrier must not fail without a fault: {failure}");
-        Commits += failure is null ? 1 : 0;
-        foreach (FileDependency file in failure is null ? files : [])
+        ModelCheck.True(failure is null || HasFaults, $"a barrier must not fail without a fault: {failure}");
+        if (failure is null)
         {
-            ModelCheck.True(file.IsIn(_log), $"a commit must follow the files that it depends on: {file}");
-            _confirmed[file.File] = file;
+            Commits++;
+            run.Application.History.Acknowledge(state);
         }
 
         // The commit continues here, and may reach another barrier.
@@ -340,24 +334,15 @@ internal sealed partial class FileWorld
 
     private void OnApplied()
     {
-        (string Path, TreeEntry Entry)[] entries = [.. ListTree(Root)];
+        (string Path, TreeEntry Entry)[] entries = [.. _log.ListTree(default)];
         Note($"applied: {string.Join(' ', entries.Select(static each => $"{each.Path}:{each.Entry.Size}"))}");
         _replicated.UnionWith(entries.Select(each => XxHash3.HashToUInt64(_log.Read(each.Path))));
-        ModelCheck.True(
-            _log.Read($"{Root}/{ModelApplication.Settings}") is not { } settings
-                || _settings.Exists(version => version.AsSpan().SequenceEqual(settings)),
-            "a file that is replaced by renames must never be incomplete"
-        );
         if (_run is null)
         {
             return;
         }
 
-        foreach (FileDependency file in _confirmed.Values)
-        {
-            ModelCheck.True(file.IsIn(_log), $"the files of a confirmed commit must stay in the tree: {file}");
-        }
-
+        _run.Application.History.Check();
         if (_commandsUntilCrash == 0)
         {
             throw new RejectedException(RejectReason.NotLeader, "The outcome was lost with the leadership.");
@@ -370,7 +355,7 @@ internal sealed partial class FileWorld
         byte[][] unreplicated =
         [
             .. machine
-                .Files.Root.Walk()
+                .Files.Walk()
                 .Select(static inode => inode.Data)
                 .Where(data => data.Length > 0 && !_replicated.Contains(XxHash3.HashToUInt64(data))),
         ];
@@ -387,7 +372,7 @@ internal sealed partial class FileWorld
         byte[][] kept =
         [
             .. machine
-                .Files.Root.Walk()
+                .Files.Walk()
                 .Concat(machine.Files.Aside.Select(static each => each.File))
                 .Select(static inode => inode.Data),
         ];
@@ -411,13 +396,13 @@ internal sealed partial class FileWorld
         string[] local =
         [
             .. machine
-                .Files.Root.Walk()
+                .Files.Walk()
                 .Where(inode => !skipped.Contains(inode.Path, StringComparer.Ordinal))
                 .Select(static inode => Describe(inode.Path, $"{inode.Kind}", inode.Attributes, inode.Data)),
         ];
         string[] tree =
         [
-            .. ListTree(Root)
+            .. _log.ListTree(default)
                 .Where(each => !skipped.Contains(each.Path, StringComparer.Ordinal))
                 .Select(each => Describe(each.Path, $"{each.Entry.Kind}", each.Entry.Attributes, _log.Read(each.Path))),
         ];
@@ -430,14 +415,6 @@ internal sealed partial class FileWorld
         static string Describe(string path, string kind, EntryAttributes attributes, byte[]? data) =>
             $"{path} {kind} {attributes.Mode} {attributes.ModifiedNs} {XxHash3.HashToUInt64(data):x}";
     }
-
-    private IEnumerable<(string Path, TreeEntry Entry)> ListTree(TreePath path) =>
-        _log.Machine.Tree.TryFind(path, out TreeEntry entry)
-            ? _log
-                .Machine.Tree.List(path)
-                .SelectMany(child => ListTree(path.Child(child.Name)))
-                .Prepend((path.ToString(), entry))
-            : [];
 
     private sealed class Machine(ModelFileSystem files)
     {
@@ -454,12 +431,10 @@ internal sealed partial class FileWorld
 
     private sealed record ActiveRun(Machine Machine, DirectorySync Sync, ModelApplication Application, PageRun Pages)
     {
+        internal ModelSupervisor Supervisor { get; } = new(Machine.Files);
+
         /// <summary>The commit that is waiting for its barrier.</summary>
-        internal (
-            Task<string?> Barrier,
-            FileDependency[] Files,
-            TaskCompletionSource<string?> Outcome
-        )? Waiting { get; set; }
+        internal (Task<string?> Barrier, int State, TaskCompletionSource<string?> Outcome)? Waiting { get; set; }
 
         /// <summary>The commits of the current turn, of which only the last can be unfinished.</summary>
         internal List<Task> Commits { get; } = [];

@@ -67,6 +67,14 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
 
     internal ValueTask<PageRun> BeginRunAsync() => _log.BeginRunAsync(CancellationToken.None);
 
+    /// <summary>Lists everything inside a directory of the tree, parents first.</summary>
+    internal IEnumerable<(string Path, TreeEntry Entry)> ListTree(TreePath directory) =>
+        Machine
+            .Tree.List(directory)
+            .SelectMany(child =>
+                ListTree(directory.Child(child.Name)).Prepend((directory.Child(child.Name).ToString(), child.Entry))
+            );
+
     /// <summary>Returns the contents of a file, link or database in the tree, or null.</summary>
     internal byte[]? Read(string path)
     {

@@ -19,7 +19,7 @@ internal sealed partial class ModelApplication
     }
 
     /// <summary>The files that the supervisor treats as databases.</summary>
-    internal IEnumerable<ModelInode> Databases => _files.Root.Walk().Where(_guards.ContainsKey);
+    internal IEnumerable<ModelInode> Databases => _files.Walk().Where(_guards.ContainsKey);
 
     /// <summary>Records a database that was rebuilt from the replica before the run.</summary>
     internal void AddDatabase(ModelInode file) => _guards[file] = GuardState.Replicated;
@@ -29,7 +29,7 @@ internal sealed partial class ModelApplication
     {
         if (_random.Chance(700))
         {
-            UseAnyDatabase(_files.Root);
+            UseAnyDatabase(Pick(_files.Roots));
         }
         else if (Create(LocalKind.File) is { } file)
         {
@@ -67,30 +67,26 @@ internal sealed partial class ModelApplication
         _note($"use database {file.Path}, {before} with {old.Length} bytes");
         if (!_guards.ContainsKey(file) && old.Length == 0)
         {
-            Hint(FileHint.Promoted, file.Path);
+            Hint(FileHint.PromotedEmpty, file.Path);
         }
 
         _guards[file] = GuardState.Busy;
         if (before == GuardState.Replicated || old.Length == 0)
         {
             _files.Write(file, DrawPages());
-            _dependencies.FindAll(each => each.File == file).ForEach(static each => each.AddVersion());
         }
 
-        var version = new FileDependency(file);
-        var transaction = new ModelTransaction(version, file.Data, before == GuardState.Unsent, isAccepted =>
+        file.Transaction = new ModelTransaction(old, file.Data, before == GuardState.Unsent, isAccepted =>
         {
             _guards[file] = isAccepted ? GuardState.Replicated : before;
-            if (isAccepted)
-            {
-                _dependencies.Add(_finished[file] = version);
-            }
-            else if (file.Data != old)
+            file.Transaction!.IsAccepted = isAccepted;
+            file.Transaction = null;
+            if (!isAccepted && file.Data != old)
             {
                 _files.Write(file, old);
             }
         });
-        Messages.Enqueue(new ModelMessage(default, file.Path, ListFinished(), transaction));
+        Commit(file.Path, file.Transaction);
     }
 
     // Returns false if a database is in use, so that the supervisor refuses the call.

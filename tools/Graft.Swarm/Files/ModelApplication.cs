@@ -3,14 +3,10 @@ using Graft.DatabasePages;
 
 namespace Graft.Swarm;
 
-/// <summary>
-/// An application that changes its directory at random, and records which files each commit depends on.
-/// </summary>
+/// <summary>An application that changes its directories at random.</summary>
 internal sealed partial class ModelApplication
 {
-    /// <summary>A file that is only ever replaced by renaming a complete file over it.</summary>
-    internal const string Settings = "settings";
-
+    private const string Settings = "settings";
     private const string SettingsDraft = "settings.tmp";
     private const int Main = 100;
     private const int Child = 101;
@@ -26,39 +22,45 @@ internal sealed partial class ModelApplication
     // The descriptors that a forked child holds until its exec.
     private readonly List<ModelDescriptor> _inherited = [];
 
-    // The newest version of each file that was closed, renamed or fsynced.
-    private readonly Dictionary<ModelInode, FileDependency> _finished = [];
-    private readonly List<FileDependency> _dependencies = [];
-
-    internal ModelApplication(ModelFileSystem files, SeededRandom random, Action<string> note)
-    {
+    internal ModelApplication(ModelFileSystem files, SeededRandom random, Action<string> note) =>
         (_files, _random, _note) = (files, random, note);
-        foreach (ModelInode file in files.Root.Walk())
-        {
-            Finish(file);
-        }
-    }
 
     /// <summary>
-    /// The supervisor's messages that the node hasn't processed: hints, and commits with their files.
+    /// The supervisor's messages that the node hasn't processed: hints and commits.
     /// </summary>
     internal Queue<ModelMessage> Messages { get; } = new();
 
-    /// <summary>Every version of <see cref="Settings"/>.</summary>
-    internal required List<byte[]> SettingsVersions { get; init; }
+    /// <summary>Receives each state of the directories.</summary>
+    internal required DirectoryHistory History { get; init; }
 
     /// <summary>The share of the steps that concern databases in the directory, per thousand.</summary>
     internal int DatabaseShare { get; init; }
 
-    /// <summary>Returns whether the node has yet to process a hint that the supervisor counts.</summary>
-    internal bool HasUnreadHint(TreePath path) =>
-        Messages.Any(message =>
-            path.IsEmpty
-                ? message.Hint == FileHint.Linked
-                : message.Hint is FileHint.Opened or FileHint.OpenedToAppend && TreePath.Of(message.Path) == path
-        );
-
     internal void Step()
+    {
+        _files.EndCall();
+        if (_random.Chance(300))
+        {
+            _files.BeginSlowCall();
+        }
+
+        Act();
+        History.Record();
+    }
+
+    /// <summary>Closes all descriptors, as the exit of the processes does.</summary>
+    internal void Exit()
+    {
+        _files.EndCall();
+        _open.ForEach(descriptor => _files.Close(descriptor, Main));
+        _inherited.ForEach(descriptor => _files.Close(descriptor, Child));
+        foreach (ModelInode inode in _files.Walk())
+        {
+            inode.IsLinked = false;
+        }
+    }
+
+    private void Act()
     {
         if (_random.Chance(DatabaseShare))
         {
@@ -73,6 +75,9 @@ internal sealed partial class ModelApplication
                 break;
             case < 13:
                 Open();
+                break;
+            case < 15 when _open.Count > 0:
+                Resize(Pick(_open).File);
                 break;
             case < 36 when _open.Count > 0:
                 Write(Pick(_open));
@@ -104,31 +109,20 @@ internal sealed partial class ModelApplication
                 break;
             default:
                 _note("commit");
-                Messages.Enqueue(new ModelMessage(default, "", ListFinished()));
+                Commit("", null);
                 break;
-        }
-    }
-
-    /// <summary>Closes all descriptors, as the exit of the processes does.</summary>
-    internal void Exit()
-    {
-        _open.ForEach(descriptor => _files.Close(descriptor, Main));
-        _inherited.ForEach(descriptor => _files.Close(descriptor, Child));
-        foreach (ModelInode inode in _files.Root.Walk())
-        {
-            inode.IsLinked = false;
         }
     }
 
     private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(0, items.Count - 1)];
 
     private ModelInode? PickInode() =>
-        _files.Root.Walk().Skip(1).Where(static inode => inode.Name.Length == 1).ToArray() is [_, ..] all
+        _files.Walk().Where(static inode => inode is { Parent: not null, Name.Length: 1 }).ToArray() is [_, ..] all
             ? Pick(all)
             : null;
 
     private ModelInode PickDirectory() =>
-        Pick([.. _files.Root.Walk().Where(static inode => inode.Kind == LocalKind.Directory)]);
+        Pick([.. _files.Walk().Where(static inode => inode.Kind == LocalKind.Directory)]);
 
     private byte[] Draw(int length)
     {
@@ -143,20 +137,17 @@ internal sealed partial class ModelApplication
 
     private void Hint(FileHint hint, string path) => Messages.Enqueue(new ModelMessage(hint, path));
 
-    private FileDependency[] ListFinished() => [.. _finished.Values.Where(static each => !each.File.IsDeleted)];
-
-    private void Finish(ModelInode file)
+    private void Commit(string path, ModelTransaction? transaction)
     {
-        if (file is { Kind: LocalKind.File or LocalKind.Link, IsDeleted: false } and not { IsSqlite: true, Data: [] })
-        {
-            _dependencies.Add(_finished[file] = new FileDependency(file));
-        }
+        _files.EndCall();
+        History.Record();
+        Messages.Enqueue(new ModelMessage(default, path, History.Now, transaction));
     }
 
     private ModelInode? Create(LocalKind kind)
     {
         (ModelInode directory, string name) = (PickDirectory(), Pick(Names));
-        if (directory.Children.ContainsKey(name) || _files.Root.Walk().Count() > InodesMax)
+        if (directory.Children.ContainsKey(name) || _files.Walk().Count() > InodesMax)
         {
             return null;
         }
@@ -166,7 +157,6 @@ internal sealed partial class ModelApplication
         if (kind == LocalKind.Link)
         {
             inode.Data = Draw(8);
-            Finish(inode);
         }
 
         return inode;
@@ -191,7 +181,6 @@ internal sealed partial class ModelApplication
     private ModelDescriptor Open(ModelInode file, bool isAppend)
     {
         _note($"open {file.Path}{(isAppend ? " to append" : "")}");
-        Hint(isAppend ? FileHint.OpenedToAppend : FileHint.Opened, file.Path);
         return AddDescriptor(file, isAppend);
     }
 
@@ -209,8 +198,7 @@ internal sealed partial class ModelApplication
 
     private ModelDescriptor AddDescriptor(ModelInode file, bool isAppend)
     {
-        int number = Enumerable.Range(3, _open.Count + 1).First(free => !_open.Exists(each => each.Number == free));
-        var descriptor = new ModelDescriptor(file, isAppend) { Number = number, Processes = { Main } };
+        var descriptor = new ModelDescriptor(file, isAppend) { Processes = { Main } };
         file.Descriptors.Add(descriptor);
         _open.Add(descriptor);
         return descriptor;
@@ -224,18 +212,29 @@ internal sealed partial class ModelApplication
         Change(
             descriptor.File,
             [.. old.AsSpan(0, offset), .. bytes, .. old.AsSpan(Math.Min(old.Length, offset + bytes.Length))],
-            offset
+            offset,
+            offset + bytes.Length
         );
     }
 
-    private void Change(ModelInode file, byte[] data, int from)
+    private void Resize(ModelInode file)
+    {
+        byte[] data = new byte[_random.Next(0, 20_000)];
+        int kept = Math.Min(data.Length, file.Data.Length);
+        file.Data.AsSpan(0, kept).CopyTo(data);
+        Change(file, data, kept);
+    }
+
+    private void Change(ModelInode file, byte[] data, int from, long to = long.MaxValue)
     {
         _note($"write {file.Path} from {from}, size {data.Length}");
-        _files.Write(file, data);
-        foreach (FileDependency dependency in _dependencies.Where(dependency => dependency.File == file))
-        {
-            dependency.Rewrite(from);
-        }
+        _files.Write(
+            file,
+            data,
+            _random.Chance(100) ? null
+                : from == file.Data.Length ? []
+                : [(from, to)]
+        );
     }
 
     private void Close(ModelDescriptor descriptor)
@@ -243,7 +242,6 @@ internal sealed partial class ModelApplication
         _note($"close {descriptor.File.Path}");
         _open.Remove(descriptor);
         _files.Close(descriptor, Main);
-        Finish(descriptor.File);
     }
 
     private void Sync(ModelInode file)
@@ -252,7 +250,6 @@ internal sealed partial class ModelApplication
         {
             _note($"fsync {file.Path}");
             Hint(FileHint.Synced, file.Path);
-            Finish(file);
         }
     }
 
@@ -297,9 +294,6 @@ internal sealed partial class ModelApplication
         _note($"rename {inode.Path} to {directory.Path}/{name}");
         Hint(FileHint.Removing, inode.Path);
         _files.Rename(inode, directory, name);
-        Finish(inode);
-        _dependencies.RemoveAll(static dependency => dependency.File.IsDeleted);
-        _dependencies.ForEach(static dependency => dependency.AddName());
     }
 
     private void Delete()
@@ -327,48 +321,7 @@ internal sealed partial class ModelApplication
         Close(descriptor);
         if (_random.Chance(500))
         {
-            SettingsVersions.Add(draft.Data);
             Rename(draft, _files.Root, Settings);
         }
     }
-}
-
-/// <summary>A version of a file that a commit depends on.</summary>
-internal sealed class FileDependency(ModelInode file)
-{
-    private readonly byte[] _data = file.Data;
-    private readonly List<string> _names = [file.Path];
-
-    // The contents of a database after each later transaction.
-    private readonly List<byte[]> _later = [];
-    private int _stableBytes = file.Data.Length;
-    private bool _isRewritten;
-
-    internal ModelInode File => file;
-
-    public override string ToString() => $"{string.Join(" or ", _names)} with {_stableBytes} of {_data.Length} bytes";
-
-    internal void Rewrite(int from) => (_stableBytes, _isRewritten) = (Math.Min(_stableBytes, from), true);
-
-    internal void AddVersion() => _later.Add(file.Data);
-
-    internal void AddName()
-    {
-        if (_names[^1] != file.Path)
-        {
-            _names.Add(file.Path);
-        }
-    }
-
-    /// <summary>Returns whether the tree has this version or a later one, under this name or a later one.</summary>
-    internal bool IsIn(LocalPageLog log) =>
-        file.IsDeleted
-        || _names.Exists(name =>
-            log.Read(name) is { } found
-            && (
-                _isRewritten
-                    ? found.AsSpan().StartsWith(_data.AsSpan(0, _stableBytes))
-                    : found.AsSpan().SequenceEqual(_data) || _later.Exists(later => found.AsSpan().SequenceEqual(later))
-            )
-        );
 }

@@ -4,8 +4,8 @@ using Graft.DatabasePages;
 namespace Graft.Swarm;
 
 /// <summary>
-/// One machine's replicated directory, with what makes Linux hard to follow: coarse timestamps, reused inode numbers,
-/// descriptors that outlive their close, and an event queue that coalesces and overflows.
+/// One machine's replicated directories, with what makes Linux hard to follow: coarse timestamps, reused inode
+/// numbers, descriptors that outlive their close, and an event queue that lags, coalesces and overflows.
 /// </summary>
 #pragma warning disable CA1001 // The tracker owns the watcher.
 internal sealed class ModelFileSystem : ILocalTree
@@ -19,15 +19,26 @@ internal sealed class ModelFileSystem : ILocalTree
     private ulong _lastNumber;
     private uint _lastCookie;
 
-    internal ModelFileSystem(ModelClock clock)
+    internal ModelFileSystem(ModelClock clock, params string[] otherRoots)
     {
         _clock = clock;
-        Root = new ModelInode(++_lastNumber, LocalKind.Directory) { Name = RootName, Attributes = new(0x1ED, 0, 0, 1) };
+        Roots =
+        [
+            .. otherRoots
+                .Prepend(RootName)
+                .Select(name => new ModelInode(++_lastNumber, LocalKind.Directory)
+                {
+                    Name = name,
+                    Attributes = new(0x1ED, 0, 0, 1),
+                }),
+        ];
     }
 
     public bool CanSetOwner => true;
 
-    internal ModelInode Root { get; }
+    internal ModelInode[] Roots { get; }
+
+    internal ModelInode Root => Roots[0];
 
     internal int QueueLimit { get; init; } = int.MaxValue;
 
@@ -102,38 +113,39 @@ internal sealed class ModelFileSystem : ILocalTree
 
     public IFileWatcher CreateWatcher() => _watcher = new ModelWatcher(this);
 
-    public FileWriter? FindWriter(TreePath path, FileWriter known) =>
-        FindWriters(path, known.Process)
-            .Select(static each => (FileWriter?)each.Writer)
-            .OrderBy(writer => writer != known)
-            .FirstOrDefault();
-
-    public IReadOnlyList<WrittenFile> FindWriters(TreePath path, int process)
-    {
-        Interleave?.Invoke(true);
-        return
-        [
-            .. (Find(path.ToString())?.Descriptors ?? []).SelectMany(descriptor =>
-                descriptor
-                    .Processes.Where(each => process == 0 || each == process)
-                    .Select(each => new WrittenFile(
-                        new FileWriter(each, descriptor.Number),
-                        descriptor.File.Status,
-                        descriptor.IsAppend
-                    ))
-            ),
-        ];
-    }
-
     public IEnumerable<ulong> ListWritten(TreePath root) =>
-        Root.Walk().Where(static inode => inode.Descriptors.Count > 0).Select(static inode => inode.Number);
+        Walk().Where(static inode => inode.Descriptors.Count > 0).Select(static inode => inode.Number);
+
+    internal static ModelInode InodeOf(ILocalFile file) => ((OpenFile)file).Inode;
+
+    /// <summary>Opens a file that needn't be in a root.</summary>
+    internal ILocalFile Open(ModelInode file) => new OpenFile(this, file);
+
+    /// <summary>Withholds the events of the following changes until <see cref="EndCall"/>.</summary>
+    internal void BeginSlowCall() => _watcher?.Withheld ??= [];
+
+    internal void EndCall()
+    {
+        if (_watcher is { Withheld: { } events })
+        {
+            _watcher.Withheld = null;
+            events.ForEach(_watcher.Add);
+        }
+    }
 
     /// <summary>Reports a mount, an unmount or an overflow.</summary>
     internal void Report(FileEventKind kind, string path) =>
         _watcher?.Add(new FileEvent(kind, IFileWatcher.Missing, Encoding.UTF8.GetBytes(path), IsDirectory: true, 0));
 
-    internal ModelInode? Find(string path) =>
-        path.Split('/').Skip(1).Aggregate((ModelInode?)Root, static (at, name) => at?.Children.GetValueOrDefault(name));
+    /// <summary>Lists the inodes of all roots, parents first.</summary>
+    internal IEnumerable<ModelInode> Walk() => Roots.SelectMany(static root => root.Walk());
+
+    internal ModelInode? Find(string path)
+    {
+        string[] names = path.Split('/');
+        ModelInode root = Array.Find(Roots, each => each.Name == names[0]) ?? Root;
+        return names.Skip(1).Aggregate((ModelInode?)root, static (at, name) => at?.Children.GetValueOrDefault(name));
+    }
 
     internal ModelInode Add(ModelInode parent, string name, LocalKind kind)
     {
@@ -146,8 +158,12 @@ internal sealed class ModelFileSystem : ILocalTree
         return inode;
     }
 
-    internal void Write(ModelInode file, byte[] data)
+    /// <param name="file">The file.</param>
+    /// <param name="data">The new contents.</param>
+    /// <param name="reported">The ranges that the supervisor sees, or null if it can't tell.</param>
+    internal void Write(ModelInode file, byte[] data, (long From, long To)[]? reported = null)
     {
+        file.Written = reported is null || file.Written is null ? null : [.. file.Written, .. reported];
         file.Data = data;
         Touch(file);
         Notify(FileEventKind.Modified, file);
@@ -319,6 +335,8 @@ internal sealed class ModelFileSystem : ILocalTree
         private readonly List<FileEvent> _queue = [];
         private int _lastWatch;
 
+        internal List<FileEvent>? Withheld { get; set; }
+
         public void Dispose() => _watches.Clear();
 
         public int Watch(TreePath directory)
@@ -332,7 +350,7 @@ internal sealed class ModelFileSystem : ILocalTree
             return Watch(found);
         }
 
-        public int Watch(ILocalFile file) => Watch(((OpenFile)file).Inode);
+        public int Watch(ILocalFile file) => Watch(InodeOf(file));
 
         public void Unwatch(int watch)
         {
@@ -383,6 +401,12 @@ internal sealed class ModelFileSystem : ILocalTree
 
         internal void Add(FileEvent change)
         {
+            if (Withheld is not null)
+            {
+                Withheld.Add(change);
+                return;
+            }
+
             if (_queue.Count >= system.QueueLimit)
             {
                 change = new FileEvent(FileEventKind.Overflow, -1, [], false, 0);

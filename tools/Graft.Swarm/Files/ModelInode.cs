@@ -25,11 +25,17 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
 
     internal long ChangedNs { get; set; }
 
+    /// <summary>The written ranges that Graft hasn't taken, or null if they are unknown.</summary>
+    internal List<(long From, long To)>? Written { get; set; } = [];
+
     /// <summary>The writable descriptors.</summary>
     internal List<ModelDescriptor> Descriptors { get; } = [];
 
     /// <summary>Whether only SQLite writes the file.</summary>
     internal bool IsSqlite { get; set; }
+
+    /// <summary>The commit that is in progress in this database.</summary>
+    internal ModelTransaction? Transaction { get; set; }
 
     /// <summary>Whether the file is written through a name outside the directory, or through none.</summary>
     internal bool IsLinked { get; set; }
@@ -51,9 +57,6 @@ internal sealed class ModelDescriptor(ModelInode file, bool isAppend)
     internal ModelInode File => file;
 
     internal bool IsAppend => isAppend;
-
-    /// <summary>The descriptor number, which is reused after a close.</summary>
-    internal int Number { get; init; } = 3;
 
     /// <summary>The processes that refer to it. The close event is sent when the last one lets go.</summary>
     internal List<int> Processes { get; } = [];

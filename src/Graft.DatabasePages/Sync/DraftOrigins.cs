@@ -1,0 +1,104 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Adds nodes to a draft, each with the origin that leaves the least to send. Not thread-safe.</summary>
+/// <remarks>
+/// A wrong choice costs only time, because the node is then compared with its origin, and the path that has lost the
+/// origin is read again.
+/// </remarks>
+/// <param name="context">The directories.</param>
+/// <param name="tracker">The tracker.</param>
+/// <param name="inodes">The inodes of the tree's entries.</param>
+/// <param name="rescan">Schedules a path to be read again.</param>
+internal sealed class DraftOrigins(
+    SyncContext context,
+    ChangeTracker tracker,
+    EntryInodes inodes,
+    Action<TreePath> rescan
+)
+{
+    /// <summary>Whether an origin may be at another path than its node.</summary>
+    internal bool AllowsMoves { get; set; } = true;
+
+    /// <param name="draft">The draft.</param>
+    /// <param name="parent">The directory, which has no node at the path.</param>
+    /// <param name="path">The path.</param>
+    /// <param name="status">The local file or directory.</param>
+    /// <param name="staged">Blocks that were staged from the same inode, which the node takes over if it can.</param>
+    /// <returns>Null if the parent has lost its own origin, and will be read again.</returns>
+    internal DraftNode? Add(TreeDraft draft, DraftNode parent, TreePath path, LocalStatus status, FileDraft? staged)
+    {
+        TreePath? inherited = parent.InheritedPathOf(path);
+        if (staged?.Node is { } holder && HasLeft(holder.Path))
+        {
+            draft.Remove(holder);
+            rescan(holder.Path);
+        }
+
+        bool isReused =
+            staged is { Node: null }
+            && (
+                staged.Origin is not { } used
+                || (draft.FindByOrigin(used) is null && (used == inherited || CanMove(used)))
+            );
+        TreePath? origin = isReused ? staged!.Origin : Choose();
+        if (origin is { } taken && (taken != inherited || draft.FindByOrigin(taken) is not null))
+        {
+            rescan(draft.Locate(taken));
+            draft.Remove(draft.FindByOrigin(taken));
+            rescan(draft.Locate(taken));
+            draft.Moved.Add(taken);
+        }
+
+        DraftNode? node = parent.IsRemoved ? null : draft.Add(parent, path, origin);
+        node?.File = isReused ? staged : null;
+        node?.File?.Node = node;
+        return node;
+
+        TreePath? Choose()
+        {
+            TreeEntry? entry =
+                inherited is { } same && draft.FindByOrigin(same) is null ? FindLike(same, status) : null;
+            if (entry is { } found && inodes.Matches(found, status.Inode))
+            {
+                return inherited;
+            }
+
+            return !path.IsRoot
+                && inodes.Find(status.Inode) is { } source
+                && FindLike(source, status) is not null
+                && CanMove(source)
+                && HasLeft(draft.Locate(source))
+                && (status.Kind != LocalKind.Directory || IsWorthMoving(source, path))
+                    ? source
+                : entry is not null && !draft.Moved.Contains(inherited!.Value) ? inherited
+                : null;
+        }
+
+        // A file with several hard links is in both places.
+        bool HasLeft(TreePath place) => place == path || context.Local.Stat(place).Inode != status.Inode;
+    }
+
+    private TreeEntry? FindLike(TreePath path, in LocalStatus status) =>
+        context.Tree.TryFind(path, out TreeEntry entry)
+        && (entry.Kind, status.Kind)
+            is
+                (TreeEntryKind.File, LocalKind.File)
+                or
+                (TreeEntryKind.Directory, LocalKind.Directory)
+            ? entry
+            : null;
+
+    private bool CanMove(TreePath source) =>
+        AllowsMoves
+        && !source.IsRoot
+        && !tracker.IsIgnored(source, isDirectory: false)
+        && !tracker.IsDeletionDelayed(source, isScanned: false);
+
+    // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.
+    private bool IsWorthMoving(TreePath source, TreePath directory)
+    {
+        int kept = context.Local.List(directory)?.Count(name => context.Tree.TryFind(source.Child(name), out _)) ?? 0;
+        return 2 * kept > context.Tree.List(source).Count
+            && !context.Tree.ListDatabases().Any(database => database.IsAtOrBelow(source));
+    }
+}

@@ -1,0 +1,41 @@
+namespace Graft.DatabasePages;
+
+/// <summary>
+/// Remembers the local inode of each entry in the tree, so that renamed files aren't sent again. Not thread-safe.
+/// </summary>
+/// <remarks>Inode numbers are reused, so a match alone never proves that the contents are equal.</remarks>
+internal sealed class EntryInodes(ITreeReader tree)
+{
+    private readonly List<(ulong Inode, ulong Version)> _byId = [];
+    private readonly Dictionary<ulong, int> _ids = [];
+
+    // The files of which only the reported ranges were compared.
+    private readonly HashSet<int> _patched = [];
+
+    internal void Add(in TreeEntry entry, ulong inode, bool isPatched = false)
+    {
+        while (_byId.Count <= entry.Id)
+        {
+            _byId.Add(default);
+        }
+
+        if (_ids.GetValueOrDefault(_byId[entry.Id].Inode) == entry.Id)
+        {
+            _ids.Remove(_byId[entry.Id].Inode);
+        }
+
+        (_byId[entry.Id], _ids[inode]) = ((inode, entry.Version), entry.Id);
+        _ = isPatched ? _patched.Add(entry.Id) : _patched.Remove(entry.Id);
+    }
+
+    /// <summary>Returns whether an entry was read from an inode with this number.</summary>
+    internal bool Matches(in TreeEntry entry, ulong inode) =>
+        entry.Id < _byId.Count && _byId[entry.Id] == (inode, entry.Version);
+
+    internal TreePath? Find(ulong inode) => _ids.TryGetValue(inode, out int id) ? PathOf(id) : null;
+
+    /// <summary>Lists the files that may have changes that nothing has reported.</summary>
+    internal IEnumerable<TreePath> ListPatched() => _patched.Select(PathOf).OfType<TreePath>();
+
+    private TreePath? PathOf(int id) => tree.FindPath(id, _byId[id].Version);
+}

@@ -1,0 +1,138 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Keeps the staged files up to date, and reads as little of them as it can. Not thread-safe.</summary>
+internal sealed class FileStager(SyncContext context, ChangeTracker tracker, EntryInodes inodes, BatchSender sender)
+{
+    // Up to this size a file is compared whenever a writer closes it, which finds writes through a memory mapping.
+    private const int ComparedAtCloseMax = 16 << 20;
+
+    private static readonly (long From, long To) Everything = (0, long.MaxValue);
+    private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly BlockComparer _comparer = new(context.Tree, sender);
+    private Dictionary<(TreePath Root, ulong Inode), FileDraft> _byInode = [];
+
+    // The ranges that each inode was written in since the last publication. The supervisor reports a range only once.
+    private Dictionary<ulong, List<(long From, long To)>> _written = [];
+
+    /// <summary>The source of written ranges, or null if whole files must be compared.</summary>
+    internal IApplicationControl? Application { get; set; }
+
+    /// <inheritdoc cref="BlockComparer.ReadBytes"/>
+    internal long ReadBytes => _comparer.ReadBytes;
+
+    internal FileDraft? Find(TreePath path, ulong inode) => _byInode.GetValueOrDefault((path.Root, inode));
+
+    internal FileDraft Add(TreePath path, in LocalStatus status, TreePath? origin)
+    {
+        var staged = new FileDraft(status.Inode, origin, context.Time.GetTimestamp())
+        {
+            ComparedAt = tracker.PublishedAt,
+            ReadAt = tracker.PublishedAt,
+        };
+        if (
+            origin is { } source
+            && source.Root == path.Root
+            && context.Tree.TryFind(source, out TreeEntry entry)
+            && inodes.Matches(entry, status.Inode)
+        )
+        {
+            // The local file system may store times less precisely than the tree.
+            staged.IsPatched = !context.Manifest.IsCurrent(path, status, entry);
+            staged.Stamp = (entry.Size, (staged.IsPatched ? entry.Attributes : status.Attributes).ModifiedNs);
+        }
+
+        return _byInode[(path.Root, status.Inode)] = staged;
+    }
+
+    /// <summary>Makes the next read of a dirty file compare a range.</summary>
+    internal void AddWritten(ulong inode, IEnumerable<(long From, long To)> ranges)
+    {
+        _written.TryAdd(inode, []);
+        _written[inode].AddRange(ranges);
+    }
+
+    /// <summary>Stages what may have changed in the file of a node, and returns the metadata to publish.</summary>
+    internal async ValueTask<LocalStatus> UpdateAsync(
+        FileDraft staged,
+        TreePath path,
+        ILocalFile file,
+        Observation seen,
+        CancellationToken cancellation
+    )
+    {
+        LocalStatus status = staged.Node!.Status;
+        bool isStampEqual = staged.Stamp == (status.Size, status.Attributes.ModifiedNs);
+        bool isClosed = seen.Changes.ClosedAt > staged.ReadAt;
+        bool mayBeMapped = isClosed && (!isStampEqual || (!staged.IsPatched && status.Size <= ComparedAtCloseMax));
+        bool isUnknown =
+            staged.Stamp is null
+            || seen.Changes.ReplacedAt > staged.ComparedAt
+            || (seen.IsScanned && (!isStampEqual || staged.IsPatched || tracker.IsRecent(status)));
+        bool isWritten =
+            seen.Changes.WrittenAt > staged.ReadAt || _written.GetValueOrDefault(staged.Inode)?.Count > staged.Ranges;
+        if (!isUnknown && !isWritten && !mayBeMapped && isStampEqual)
+        {
+            return status;
+        }
+
+        // Comparing a small file takes less time than asking the supervisor.
+        List<(long From, long To)> ranges = [Everything];
+        if (Application is { } application && status.Size > context.SmallFileBytes / 16)
+        {
+            AddWritten(staged.Inode, await application.TakeWrittenAsync(file, cancellation) ?? [Everything]);
+            (ranges, status) = (_written[staged.Inode][staged.Ranges..], file.Stat());
+        }
+
+        // Nothing reports writes through a mapping, or a truncation by an outside process.
+        long known = staged.Stamp?.Size ?? 0;
+        isUnknown |= ranges.Count == 0 && (status.Size < known || (status.Size == known && mayBeMapped));
+        ranges.Add(isUnknown ? Everything : (Math.Min(known, status.Size), long.MaxValue));
+        (staged.Stamp, staged.ExpectedSince) = (null, null);
+        long size = await _comparer.CompareAsync(staged, (path, file, status.Size), ranges, cancellation);
+        staged.Stamp = (size, status.Attributes.ModifiedNs);
+        staged.Ranges = _written.GetValueOrDefault(staged.Inode)?.Count ?? 0;
+        staged.IsPatched = !ranges.Contains(Everything);
+        (staged.ReadAt, staged.ComparedAt) = (seen.Sequence, staged.IsPatched ? staged.ComparedAt : seen.Sequence);
+        return status with { Size = size };
+    }
+
+    /// <summary>Stages a slice of a file that is about to be moved into a root.</summary>
+    /// <returns>The offset of the next slice, or null if there is none.</returns>
+    internal async ValueTask<long?> StageAheadAsync(
+        TreePath target,
+        ILocalFile file,
+        long offset,
+        CancellationToken cancellation
+    )
+    {
+        LocalStatus status = file.Stat();
+        FileDraft? staged = offset == 0 ? Add(target, status, origin: null) : Find(target, status.Inode);
+        if (staged is null || (offset > 0 && staged.ExpectedSince is null))
+        {
+            return null;
+        }
+
+        offset = Math.Min(status.Size, file.SkipHoles(null, offset));
+        long end = offset + (context.SmallFileBytes / 4);
+        staged.ExpectedSince = context.Time.GetTimestamp();
+        await _comparer.CompareAsync(staged, (target, file, status.Size), [(offset, end)], cancellation);
+        await sender.FlushAsync();
+        return end < status.Size ? end : null;
+    }
+
+    /// <summary>Forgets all files but those that are still expected to arrive, and returns their uploads.</summary>
+    internal HashSet<ulong> EndDraft()
+    {
+        _byInode = _byInode
+            .Where(each => each.Value.ExpectedSince is { } since && context.Time.GetElapsedTime(since) < ArrivalTimeout)
+            .ToDictionary();
+        return [.. _byInode.Values.Select(static staged => staged.Upload)];
+    }
+
+    /// <summary>Records that the tree has all ranges that were reported.</summary>
+    internal void Confirm() => _written = [];
+
+    /// <summary>Forgets all files, because their uploads are discarded.</summary>
+    internal void Abort() => _byInode = [];
+}

@@ -1,0 +1,24 @@
+namespace Graft.DatabasePages;
+
+/// <summary>The supervisor's part in capturing the directories at one instant. Calls must not overlap.</summary>
+/// <remarks>Once the application has exited, all methods complete at once.</remarks>
+internal interface IApplicationControl
+{
+    /// <summary>
+    /// Waits until every intercepted call that had begun has queued its events, and all earlier hints have been added.
+    /// </summary>
+    ValueTask SettleAsync(CancellationToken cancellation);
+
+    /// <summary>Settles, and holds further changes to files until <see cref="Resume"/>.</summary>
+    /// <remarks>A second call during a pause also stops the processes whose writes aren't intercepted.</remarks>
+    ValueTask PauseAsync(CancellationToken cancellation);
+
+    void Resume();
+
+    /// <summary>
+    /// Returns the byte ranges of a file that may have changed since the previous call for its inode, or since the run
+    /// began. Appended bytes may be omitted. A write that is in progress is also reported by the next call.
+    /// </summary>
+    /// <returns>Null if the ranges are unknown.</returns>
+    ValueTask<IReadOnlyList<(long From, long To)>?> TakeWrittenAsync(ILocalFile file, CancellationToken cancellation);
+}
