@@ -8,12 +8,14 @@ namespace Graft.Supervisor;
 /// <param name="roots">The replicated directories.</param>
 /// <param name="files">Is notified of the calls on other files.</param>
 /// <param name="refusals">Fails unsupported calls.</param>
+/// <param name="tracker">Follows the changes to other files, if there are replicated directories.</param>
 internal sealed class PathCalls(
     CallListener listener,
     IGuardedDatabases databases,
     RunRoots roots,
     OrdinaryFiles files,
-    CallRefusals refusals
+    CallRefusals refusals,
+    WriteTracker? tracker
 )
 {
     private readonly CallerPath _path = new();
@@ -56,7 +58,8 @@ internal sealed class PathCalls(
             // SQLite opens none of these files with O_TRUNC or O_EXCL, so the caller is copying a file into place.
             if ((open.Flags & Linux.Truncate) == 0 && !isExclusive)
             {
-                if (role == FileRole.Main && !databases.IsPromoted(database))
+                bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
+                if (isCandidate)
                 {
                     files.OnCandidateOpen(call.Process, _path);
                 }
@@ -65,6 +68,11 @@ internal sealed class PathCalls(
                     database,
                     new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)
                 );
+                if (isCandidate)
+                {
+                    tracker?.OnCandidateOpened(_path);
+                }
+
                 return;
             }
 
@@ -77,6 +85,10 @@ internal sealed class PathCalls(
         if (exists ? writes : creates)
         {
             files.OnOpen(call.Process, _path, open);
+            if (tracker?.TryOpen(call, _path, open) == true)
+            {
+                return;
+            }
         }
 
         listener.Continue(call.Id);
@@ -93,6 +105,7 @@ internal sealed class PathCalls(
         {
             files.OnTruncate(call.Process, _path);
             files.OnWrite(_path);
+            tracker?.OnTruncate(_path, call.Argument1);
             listener.Continue(call.Id);
         }
     }
@@ -128,6 +141,7 @@ internal sealed class PathCalls(
         else if (MayReplace(call, _path) && TryRelease(call, _path))
         {
             files.OnRemove(call.Process, _path);
+            tracker?.OnReplace(_path);
             listener.Continue(call.Id);
         }
     }
@@ -144,6 +158,7 @@ internal sealed class PathCalls(
             }
 
             files.OnRemove(call.Process, _path);
+            tracker?.OnReplace(_path);
         }
 
         listener.Continue(call.Id);
@@ -176,12 +191,14 @@ internal sealed class PathCalls(
         else if (
             MayReplace(call, _path)
             && MayReplace(call, _target)
+            && tracker?.TryHoldIncoming(call, _path, _target, isLink: false) != true
             && TryRelease(call, _path)
             && TryRelease(call, _target)
         )
         {
             files.OnRemove(call.Process, _path);
             files.OnWrite(_target);
+            tracker?.OnRename(_path, _target);
             listener.Continue(call.Id);
         }
     }
@@ -207,6 +224,11 @@ internal sealed class PathCalls(
 
         if (_target.Resolve(call.Process, to.Directory, to.Path, followsLink: false) == PathOutcome.Missing)
         {
+            if (tracker?.TryHoldIncoming(call, _path, _target, isLink: true) == true)
+            {
+                return;
+            }
+
             // With AT_EMPTY_PATH, the source is the descriptor itself (linkat(2)).
             FileStatus file = _path.Status;
             if (outcome == PathOutcome.Invalid && from.Directory >= 0)
@@ -221,6 +243,7 @@ internal sealed class PathCalls(
 
             files.OnLink(_target, file);
             files.OnWrite(_target);
+            tracker?.OnReplace(_target);
         }
 
         Pass(call, outcome);

@@ -20,6 +20,7 @@ internal sealed class ProgramCalls
     private readonly OrdinaryFiles _files;
     private readonly PathCalls _paths;
     private readonly ProcessCalls _processes;
+    private readonly WriteTracker? _tracker;
 
     // The thread and the database of the last call, if that call was an fsync of a WAL or journal.
     private (int Thread, int Database) _sidecarFlush;
@@ -31,15 +32,17 @@ internal sealed class ProgramCalls
         RunRoots roots,
         RunProcesses processes,
         CallRefusals refusals,
-        NodeSocket node
+        NodeSocket node,
+        WriteTracker? tracker
     )
     {
         _listener = listener;
         _held = held;
+        _tracker = tracker;
         _databases = databases;
         _refusals = refusals;
         _files = new OrdinaryFiles(roots, node);
-        _paths = new PathCalls(listener, databases, roots, _files, refusals);
+        _paths = new PathCalls(listener, databases, roots, _files, refusals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
@@ -63,9 +66,15 @@ internal sealed class ProgramCalls
     {
         const ulong RemovesDirectory = 0x200;
         const ulong FollowsLink = 0x400;
+        const int KeepsSize = 1;
         if (call.Architecture != Notification.ArchitectureX64)
         {
             _refusals.RefuseArchitecture(call);
+            return;
+        }
+
+        if (_tracker?.TryHandle(call) == true)
+        {
             return;
         }
 
@@ -104,7 +113,7 @@ internal sealed class ProgramCalls
             case SystemCall.CopyFileRange:
                 ChangeDirectly(call, third, "copy_file_range");
                 break;
-            case SystemCall.Allocate:
+            case SystemCall.Allocate when (unchecked((int)call.Argument1) & ~KeepsSize) != 0:
                 ChangeDirectly(call, first, "fallocate");
                 break;
             case SystemCall.Control:

@@ -22,6 +22,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     private readonly CallListener _listener;
     private readonly CallRefusals _refusals;
     private readonly ProgramCalls _calls;
+    private readonly WriteTracker? _tracker;
     private readonly OpenFilesWatch _openFiles;
     private readonly LeaseClock _lease;
     private readonly int _wake;
@@ -41,10 +42,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _node = node;
         var roots = new RunRoots(options.Roots, options.Databases, ExcludePatterns.Parse(options.Excludes));
         _wake = (int)Linux.Call(SystemCall.Event, 0, Linux.CloseOnExecute);
-        _processes = new RunProcesses(Wake);
+        _processes = new RunProcesses(Wake, options.TracksWrites);
         _listener = new CallListener(_processes.WaitForListener());
         _refusals = new CallRefusals(_listener, node, options.Protocol);
-        var held = new HeldCalls(_listener, _refusals.Report);
+        var held = new HeldCalls(_listener, _refusals.Report) { TracksWrites = options.TracksWrites };
         _databases = new GuardedDatabases(
             new GuardOptions(
                 options.Databases,
@@ -60,7 +61,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             roots,
             WatchedDescriptors.CountInRun
         );
-        _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node);
+        _tracker = options.TracksWrites
+            ? new WriteTracker(_listener, held, _databases, roots, _processes.Stops, node)
+            : null;
+        _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node, _tracker);
         _commands = new ExecCommands(_processes, _databases, node, roots.HasDirectories);
         _openFiles = new OpenFilesWatch(_databases.FindPath, Wake);
         _lease = new LeaseClock(EndWithLease);
@@ -90,6 +94,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         {
             Wait();
             ReadNode();
+            PollTracker();
             PollDatabases();
             ReportCommands();
             ReportFindings();
@@ -145,7 +150,8 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             Events = Readable,
             Found = 0,
         };
-        Linux.Call(SystemCall.Poll, (nint)files, 3, (nint)Math.Clamp(_nextPoll - Now, 0, IdleMilliseconds));
+        int timeout = _tracker is { HasRequests: true } ? 1 : IdleMilliseconds;
+        Linux.Call(SystemCall.Poll, (nint)files, 3, (nint)Math.Clamp(_nextPoll - Now, 0, timeout));
         if ((files[0].Found & Readable) != 0 && _listener.TryReceive(out Notification call))
         {
             _calls.Handle(call);
@@ -188,7 +194,13 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                 case NodeMessage.Decision:
                     _databases.Decide(message.Number, isYes);
                     _commands.Decide(message.Number, isYes);
+                    _tracker?.Handle(message);
                     SchedulePoll();
+                    break;
+                case NodeMessage.Settle or NodeMessage.Pause or NodeMessage.Resume or NodeMessage.TakeWritten:
+                    // Released calls continue before the next pause, which may have arrived already.
+                    _tracker?.Handle(message);
+                    PollTracker();
                     break;
                 case NodeMessage.PartHandled:
                     _node.OnPartHandled();
@@ -237,6 +249,26 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             "graft exec is unavailable because Graft was upgraded while this node was running. "
                 + "Restart graft run to use graft exec."
         );
+    }
+
+    private void PollTracker()
+    {
+        // A pause can block the thread that reaps the processes.
+        if (_isOver)
+        {
+            _tracker?.Resume();
+        }
+
+        while (!_isOver && _tracker is not null && _tracker.Released.TryDequeue(out Notification call))
+        {
+            _calls.Handle(call);
+            SchedulePoll();
+        }
+
+        if (_tracker is { HasRequests: true })
+        {
+            _tracker.Poll();
+        }
     }
 
     private void SchedulePoll() => _nextPoll = Math.Min(_nextPoll, Now + PollMilliseconds);

@@ -25,7 +25,7 @@ internal sealed record SupervisorOptions(
     internal const string Usage =
         "--node SOCKET --run NUMBER --home DIRECTORY [--protocol 2] [--rules NUMBER] [--whole] [--database FILE]... "
         + "[--files NAME=DIRECTORY]... [--exclude PATTERN]... [--replicated FILE]... [--keep-wal] "
-        + "(--idle | -- PROGRAM [ARGUMENTS])";
+        + "[--track-writes] (--idle | -- PROGRAM [ARGUMENTS])";
 
     private static readonly string[] WithValue =
     [
@@ -61,6 +61,9 @@ internal sealed record SupervisorOptions(
     /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
     internal bool KeepsWal { get; private init; }
 
+    /// <summary>Whether to track and pace the writes to ordinary files. A node of release 0.3.0 never asks.</summary>
+    internal bool TracksWrites { get; private init; }
+
     /// <summary>The replicated directories.</summary>
     internal IReadOnlyList<FileRoot> Roots { get; private init; } = [];
 
@@ -76,7 +79,7 @@ internal sealed record SupervisorOptions(
         for (; index < arguments.Length && arguments[index] != "--"; index++)
         {
             string name = arguments[index];
-            bool hasValue = name is not ("--whole" or "--idle" or "--keep-wal");
+            bool hasValue = name is not ("--whole" or "--idle" or "--keep-wal" or "--track-writes");
             if (hasValue && (!WithValue.Contains(name, StringComparer.Ordinal) || ++index == arguments.Length))
             {
                 throw new FormatException($"Argument '{name}' is unknown or has no value.");
@@ -109,6 +112,7 @@ internal sealed record SupervisorOptions(
                 Rules = ParseVersion(values, "--rules"),
                 IsIdle = values.Contains("--idle"),
                 KeepsWal = values.Contains("--keep-wal"),
+                TracksWrites = values.Contains("--track-writes"),
                 Roots = [.. values["--files"].Select(ParseRoot)],
                 Excludes = [.. values["--exclude"]],
                 Replicated = [.. values["--replicated"]],

@@ -320,7 +320,7 @@ internal static class Repository
         ],
         ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "Backups", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
-        ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Processes", "."],
+        ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Writes", "Processes", "."],
         ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],
         ["Graft.Sql"] =
         [

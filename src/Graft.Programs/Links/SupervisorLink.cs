@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Graft.Network;
 using Graft.Supervisor;
 
@@ -64,6 +65,20 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
 
     internal void Ping() => Send(NodeMessage.Ping, 0, isYes: false);
 
+    internal void Settle(ulong number) => Send(NodeMessage.Settle, number, isYes: false);
+
+    internal void Pause(ulong number) => Send(NodeMessage.Pause, number, isYes: false);
+
+    internal void Resume() => Send(NodeMessage.Resume, 0, isYes: false);
+
+    internal void TakeWritten(ulong number, in WrittenRequest request)
+    {
+        Span<byte> bytes = stackalloc byte[MessageHeader.Size + WrittenRequest.Size];
+        new MessageHeader(WrittenRequest.Size, (byte)NodeMessage.TakeWritten, 0, 0, number).Write(bytes);
+        MemoryMarshal.Write(bytes[MessageHeader.Size..], in request);
+        Send(bytes, []);
+    }
+
     internal void ReportMajority(bool hasMajority) => Send(NodeMessage.Majority, 0, hasMajority);
 
     internal void ReportRules(int rules) => Send(NodeMessage.Rules, (ulong)rules, isYes: false);
@@ -75,6 +90,11 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     {
         Span<byte> bytes = stackalloc byte[MessageHeader.Size];
         new MessageHeader(0, (byte)kind, 0, isYes ? MessageHeader.Yes : (ushort)0, number).Write(bytes);
+        Send(bytes, files);
+    }
+
+    private void Send(ReadOnlySpan<byte> bytes, ReadOnlySpan<int> files)
+    {
         try
         {
             lock (_gate)

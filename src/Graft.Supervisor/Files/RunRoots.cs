@@ -43,6 +43,10 @@ internal sealed class RunRoots
     /// <summary>Returns whether a path is a replicated directory or below one, even if the path is excluded.</summary>
     internal bool Contains(ReadOnlySpan<byte> realPath) => Find(realPath, out _) >= 0;
 
+    /// <summary>Returns whether a path is in a replicated directory and isn't excluded.</summary>
+    internal bool IsReplicated(ReadOnlySpan<byte> realPath) =>
+        TryGetTreePath(realPath, stackalloc byte[realPath.Length + 256], out _);
+
     /// <summary>Returns whether a path is one of the replicated directories themselves.</summary>
     internal bool IsRoot(ReadOnlySpan<byte> realPath) =>
         Find(realPath, out ReadOnlySpan<byte> rest) >= 0 && rest.IsEmpty;

@@ -18,13 +18,17 @@ internal sealed unsafe class CallFilter
     private const int ArchitectureOffset = 4;
 
     private readonly List<Instruction> _code = [];
+    private readonly bool _tracksWrites;
 
     /// <param name="spawnPath">
     /// The address of the path with which the supervisor starts processes. Only an <c>execve</c> with this address is
     /// intercepted, so that the new process can be traced from its first instruction.
     /// </param>
-    internal CallFilter(ulong spawnPath)
+    /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
+    internal CallFilter(ulong spawnPath, bool tracksWrites)
     {
+        _tracksWrites = tracksWrites;
+
         // 32-bit programs use different system call numbers. Intercept them so that the supervisor can log that they
         // are unsupported.
         Load(ArchitectureOffset);
@@ -45,6 +49,12 @@ internal sealed unsafe class CallFilter
         foreach (SystemCall call in unsupported)
         {
             If((uint)call, Fail | Linux.NoSystemCall);
+        }
+
+        if (tracksWrites)
+        {
+            AddSyncs();
+            AddStreams();
         }
 
         For(SystemCall.Write, AddWrite);
@@ -181,10 +191,77 @@ internal sealed unsafe class CallFilter
         }
     }
 
+    // MS_ASYNC has no effect on Linux (NOTES in msync(2)).
+    private void AddSyncs()
+    {
+        const uint Synchronous = 4;
+        If((uint)SystemCall.FlushAll, Notify);
+        If((uint)SystemCall.FlushFileSystem, Notify);
+        If((uint)SystemCall.FlushRange, Notify);
+        If((uint)SystemCall.LandlockRestrict, Notify);
+        For(SystemCall.FlushMemory, () =>
+        {
+            LoadArgument(2);
+            AllowUnlessFlag(Synchronous);
+            Return(Notify);
+        });
+    }
+
+    // A shell can redirect stdout and stderr to a replicated file. Lines of output aren't intercepted, but bulk writes
+    // are, and so is every call that could make a stream overwrite data.
+    private void AddStreams()
+    {
+        const uint Bulk = ~4095U;
+        const uint FromCurrent = 1;
+        SystemCall[] calls =
+        [
+            SystemCall.WriteAt,
+            SystemCall.WriteVectorAt,
+            SystemCall.WriteVectorAt2,
+            SystemCall.SendFile,
+            SystemCall.Duplicate,
+            SystemCall.Duplicate2,
+            SystemCall.Duplicate3,
+        ];
+        foreach (SystemCall call in calls)
+        {
+            Before(call, () => NotifyIfStream(0));
+        }
+
+        Before(SystemCall.CopyFileRange, () => NotifyIfStream(2));
+        Before(SystemCall.Write, () =>
+        {
+            LoadArgument(0);
+            When(1, () =>
+            {
+                LoadArgument(2);
+                AllowUnlessFlag(Bulk);
+                Return(Notify);
+            });
+        });
+        Before(SystemCall.Seek, () =>
+        {
+            LoadArgument(2);
+            When(FromCurrent, () =>
+            {
+                LoadArgument(1);
+                If(0, Allow);
+            });
+            NotifyIfStream(0);
+        });
+    }
+
     // Most of SQLite's writes commit nothing: WAL frame headers, and the page numbers and checksums of a journal.
     private void AddWrite()
     {
         const uint JournalField = 4;
+        if (_tracksWrites)
+        {
+            LoadArgument(0);
+            NotifyIfIn(TrackedDescriptors.Ranges);
+            When(1, () => NotifyIfIn(WatchedDescriptors.Ranges), Code.JumpIfSet);
+        }
+
         LoadArgument(2);
         If(FrameHeader.Size, Allow);
         If(JournalField, Allow);
@@ -232,16 +309,26 @@ internal sealed unsafe class CallFilter
     private void AddFileControl()
     {
         LoadArgument(1);
-        When(0, () => NotifyIfWatched(0));
-        LoadArgument(1);
-        When(1030, () => NotifyIfWatched(0));
-        Return(Allow);
+        Add(Code.JumpIfEqual, 0, 2, 0);
+        Unless(1030, Allow);
+        if (_tracksWrites)
+        {
+            NotifyIfStream(0);
+        }
+
+        AddIfWatched(0);
     }
 
     // Any mode other than FALLOC_FL_KEEP_SIZE can zero or move data.
     private void AddAllocate()
     {
         const uint KeepSize = 1;
+        if (_tracksWrites)
+        {
+            NotifyIfWatched(0);
+            NotifyIfStream(0);
+        }
+
         LoadArgument(1);
         AllowUnlessFlag(~KeepSize);
         Return(Notify);
@@ -263,7 +350,19 @@ internal sealed unsafe class CallFilter
     private void NotifyIfWatched(int descriptor)
     {
         LoadArgument(descriptor);
-        foreach ((int first, int count) in WatchedDescriptors.Ranges)
+        NotifyIfIn(WatchedDescriptors.Ranges);
+        NotifyIfIn(_tracksWrites ? TrackedDescriptors.Ranges : []);
+    }
+
+    private void NotifyIfStream(int descriptor)
+    {
+        LoadArgument(descriptor);
+        NotifyIfIn([(1, 2)]);
+    }
+
+    private void NotifyIfIn((int First, int Count)[] ranges)
+    {
+        foreach ((int first, int count) in ranges)
         {
             Add(Code.JumpIfAtLeast, (uint)first, 0, 2);
             Add(Code.JumpIfAtLeast, (uint)(first + count), 1, 0);
@@ -280,11 +379,18 @@ internal sealed unsafe class CallFilter
     // Adds instructions that run for one system call only. Every path through them must return.
     private void For(SystemCall call, Action add) => When((uint)call, add);
 
-    // Adds instructions that run only if the loaded word has this value.
-    private void When(uint value, Action add)
+    // Adds instructions for one system call that may leave the decision to later instructions.
+    private void Before(SystemCall call, Action add)
+    {
+        When((uint)call, add);
+        Load(NumberOffset);
+    }
+
+    // Adds instructions that run only if the loaded word matches this value.
+    private void When(uint value, Action add, Code comparison = Code.JumpIfEqual)
     {
         int jump = _code.Count;
-        Add(Code.JumpIfEqual, value);
+        Add(comparison, value);
         add();
         _code[jump] = _code[jump] with { No = checked((byte)(_code.Count - jump - 1)) };
     }

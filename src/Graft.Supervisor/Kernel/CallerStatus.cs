@@ -16,6 +16,9 @@ internal sealed class CallerStatus
     /// <summary>The id of the thread's process.</summary>
     internal int Process => (int)Number("\nTgid:\t"u8, 0);
 
+    /// <summary>The id of the thread that traces this thread, or 0.</summary>
+    internal int Tracer => (int)Number("\nTracerPid:\t"u8, 0);
+
     /// <summary>The user for file access (fsuid).</summary>
     internal uint User => Number("\nUid:\t"u8, 3);
 

@@ -36,13 +36,19 @@ internal readonly struct FileStatus
     [FieldOffset(104)]
     private readonly long _changedSeconds;
 
+    [FieldOffset(112)]
+    private readonly long _changedNanoseconds;
+
+    internal long ModifiedNs => unchecked((_modifiedSeconds * 1_000_000_000) + _modifiedNanoseconds);
+
+    internal long ChangedNs => unchecked((_changedSeconds * 1_000_000_000) + _changedNanoseconds);
+
     /// <summary>
     /// When the file's contents or name last changed (ctime). Unlike mtime, an application can't set this time.
     /// </summary>
     internal DateTimeOffset Changed => DateTimeOffset.FromUnixTimeSeconds(_changedSeconds);
 
-    internal FileStamp Stamp =>
-        new(Identity, Length, unchecked((_modifiedSeconds * 1_000_000_000) + _modifiedNanoseconds));
+    internal FileStamp Stamp => new(Identity, Length, ModifiedNs);
 
     internal FileOwnership Ownership => new(_mode & 0xFFF, User, _group);
 

@@ -14,6 +14,16 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     private readonly CallerStatus _caller = new();
     private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
     private readonly BitArray _issued = new(WatchedDescriptors.End);
+    private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
+
+    /// <summary>
+    /// Whether main files get odd numbers if possible, and sidecars even ones. The filter then intercepts every write
+    /// to a main file, which may turn out to be an ordinary file.
+    /// </summary>
+    internal bool TracksWrites { get; init; }
+
+    /// <summary>The number of the latest watched descriptor.</summary>
+    internal int LastWatched { get; private set; }
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
@@ -62,6 +72,73 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
         }
 
         return error == 0;
+    }
+
+    /// <summary>
+    /// Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>. After any failure, this
+    /// method returns false and leaves the call to the kernel.
+    /// </summary>
+    internal bool TryOpenTracked(
+        in Notification call,
+        ReadOnlySpan<byte> path,
+        in OpenArguments open,
+        out FileStatus file
+    )
+    {
+        path.CopyTo(_path);
+        _path[path.Length] = 0;
+        file = default;
+        if (
+            ProcessFolder.ReadMountNamespace(call.Process) != _mounts
+            || !_caller.TryRead(call.Process)
+            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, out int target)
+            || OpenAsCaller(open.Flags, open.Mode) is not (>= 0 and int source)
+        )
+        {
+            return false;
+        }
+
+        file = Linux.Examine(source);
+        int error = Install(new HeldCall(call.Id, call.Process, default, default, Flags: open.Flags), source, target);
+        Linux.Call(SystemCall.Close, source);
+        if (error != 0 && (open.Flags & Linux.CreateNew) == Linux.CreateNew)
+        {
+            // The application's own call would otherwise fail with EEXIST.
+            fixed (byte* created = _path)
+            {
+                Linux.Call(SystemCall.Unlink, (nint)created);
+            }
+        }
+
+        return error == 0;
+    }
+
+    /// <summary>
+    /// Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>, or returns false. A
+    /// container may forbid the necessary pidfd_getfd(2).
+    /// </summary>
+    internal bool TryDuplicateTracked(in Notification call, FileIdentity file)
+    {
+        bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
+        if (
+            !_caller.TryRead(call.Process)
+            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, out int target)
+            || (isControl && unchecked((uint)call.Argument2) > target)
+        )
+        {
+            return false;
+        }
+
+        nint process = Linux.Call(SystemCall.OpenProcess, _caller.Process);
+        int source = (int)Linux.Call(SystemCall.GetDescriptor, process, unchecked((int)call.Argument0));
+        int flags = isControl && unchecked((int)call.Argument1) != 0 ? Linux.CloseOnExecute : 0;
+        bool isInstalled =
+            source >= 0
+            && Linux.Examine(source).Identity == file
+            && Install(new HeldCall(call.Id, call.Process, default, default, Flags: flags), source, target) == 0;
+        Linux.Call(SystemCall.Close, source);
+        Linux.Call(SystemCall.Close, process);
+        return isInstalled;
     }
 
     /// <summary>Returns whether any process has ever received a database's file under this number.</summary>
@@ -130,14 +207,8 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
     private int ReturnWatched(in HeldCall call, int source, ReadOnlySpan<byte> path)
     {
-        int error = Linux.BadDescriptor;
-        if (WatchedDescriptors.TryFindFree(call.Process, out int target))
-        {
-            _issued[target] = true;
-            error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
-            error = error == Linux.BadDescriptor ? ReturnAboveLimit(call, source, target) : error;
-        }
-
+        int error = TracksWrites ? InstallWatched(call, source, call.Role == FileRole.Main) : Linux.BadDescriptor;
+        error = error == Linux.BadDescriptor ? InstallWatched(call, source, isOdd: null) : error;
         if (error != Linux.BadDescriptor)
         {
             return error;
@@ -153,6 +224,23 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
         }
 
         return Linux.TooManyFiles;
+    }
+
+    private int InstallWatched(in HeldCall call, int source, bool? isOdd)
+    {
+        if (!WatchedDescriptors.TryFindFree(call.Process, isOdd, out int target))
+        {
+            return Linux.BadDescriptor;
+        }
+
+        (_issued[target], LastWatched) = (true, target);
+        return Install(call, source, target);
+    }
+
+    private int Install(in HeldCall call, int source, int target)
+    {
+        int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
+        return error == Linux.BadDescriptor ? ReturnAboveLimit(call, source, target) : error;
     }
 
     // The soft limit for open files applies only when a descriptor is created. Raise the limit for that moment, and

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Graft.Supervisor;
@@ -50,6 +51,9 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
 
     /// <summary>Whether the node has closed the connection.</summary>
     internal bool IsClosed { get; private set; }
+
+    /// <summary>The body of the latest <see cref="NodeMessage.TakeWritten"/> message.</summary>
+    internal WrittenRequest LastRequest { get; private set; }
 
     public void Dispose()
     {
@@ -159,7 +163,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         }
     }
 
-    /// <summary>Returns the next received message. Messages from the node are headers without a body.</summary>
+    /// <summary>Returns the next received message.</summary>
     internal bool TryTake(out MessageHeader message)
     {
         if (_received < MessageHeader.Size)
@@ -169,9 +173,8 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         }
 
         message = MessageHeader.Read(_input);
-        _received -= MessageHeader.Size;
-        _input.AsSpan(MessageHeader.Size, _received).CopyTo(_input);
-        if (message.Length != 0)
+        bool hasRequest = message.Kind == (byte)NodeMessage.TakeWritten;
+        if (message.Length != (hasRequest ? WrittenRequest.Size : 0))
         {
             throw new IOException(
                 $"Protocol error: the node sent a message of kind {message.Kind} with an unexpected body of "
@@ -179,6 +182,15 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
             );
         }
 
+        int length = MessageHeader.Size + message.Length;
+        if (_received < length)
+        {
+            return false;
+        }
+
+        LastRequest = hasRequest ? MemoryMarshal.Read<WrittenRequest>(_input.AsSpan(MessageHeader.Size)) : LastRequest;
+        _received -= length;
+        _input.AsSpan(length, _received).CopyTo(_input);
         return true;
     }
 
@@ -242,13 +254,28 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>Reports that the databases are replicated, and that the application is being started.</summary>
     internal void SendStarted() => PostText(SupervisorMessage.Started, 0, "");
 
-    /// <summary>Requests a decision once the closed files are replicated. Returns the decision's number.</summary>
-    internal ulong SendBarrier()
+    /// <summary>Requests a decision once the changed files are replicated. Returns the decision's number.</summary>
+    /// <param name="isForWriter">Whether the barrier only delays writers, so that its outcome is irrelevant.</param>
+    internal ulong SendBarrier(bool isForWriter = false)
     {
         ulong number = TakeNumber();
-        PostText(SupervisorMessage.Barrier, number, "");
+        ushort flags = isForWriter ? MessageHeader.Yes : default;
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Barrier, 0, flags, number), []);
         return number;
     }
+
+    /// <summary>Replies to a numbered request, after all earlier hints.</summary>
+    internal void SendReply(ulong number, ByteRange[]? ranges) =>
+        Post(
+            new MessageHeader(
+                0,
+                (byte)SupervisorMessage.Reply,
+                0,
+                ranges is null ? default : MessageHeader.Yes,
+                number
+            ),
+            MemoryMarshal.AsBytes(ranges.AsSpan())
+        );
 
     /// <summary>Replies to a ping, after all earlier hints.</summary>
     internal void SendPong() => Post(new MessageHeader(0, (byte)SupervisorMessage.Pong, 0, 0, 0), []);

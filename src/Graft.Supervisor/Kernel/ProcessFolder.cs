@@ -97,6 +97,35 @@ internal static unsafe class ProcessFolder
         return Utf8Parser.TryParse(Field(text, "pos:\t"u8), out position, out _) && isRead;
     }
 
+    /// <summary>Opens the file of a process's descriptor again, without blocking. Returns -1 on error.</summary>
+    internal static int Reopen(int process, int descriptor, int flags)
+    {
+        byte* path = stackalloc byte[PathMax];
+        WritePath(new Span<byte>(path, PathMax), process, "/fd/"u8, descriptor);
+        return (int)Linux.Call(SystemCall.Open, (nint)path, flags | Linux.DoNotWait | Linux.CloseOnExecute);
+    }
+
+    /// <summary>Returns false if a thread has exited, or is blocked outside a call with this number.</summary>
+    internal static bool MayBeInCall(int thread, int number)
+    {
+        // For a thread that isn't blocked, the file contains only "running" (proc_pid_syscall(5)).
+        Span<byte> path = stackalloc byte[PathMax];
+        Span<byte> text = stackalloc byte[8];
+        WritePath(path, thread, "/syscall"u8);
+        return Linux.TryReadStart(path, text)
+            ? !Utf8Parser.TryParse(text, out int current, out _) || current == number
+            : IsActive(thread);
+    }
+
+    /// <summary>Returns the identity of a thread's mount namespace.</summary>
+    internal static FileIdentity ReadMountNamespace(int thread)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, thread, "/ns/mnt"u8);
+        Linux.TryExamine(path, isLink: false, out FileStatus status);
+        return status.Identity;
+    }
+
     /// <summary>Returns the rest of the line that contains a label, or nothing if there is no such line.</summary>
     internal static ReadOnlySpan<byte> Field(ReadOnlySpan<byte> text, ReadOnlySpan<byte> label)
     {

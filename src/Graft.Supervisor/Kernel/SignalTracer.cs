@@ -13,7 +13,8 @@ namespace Graft.Supervisor;
 /// call is repeated after the handler. Processes stop only for signals and for new threads and processes.
 /// </remarks>
 /// <param name="filter">The filter of the traced processes.</param>
-internal sealed unsafe class SignalTracer(CallFilter filter)
+/// <param name="stops">Is notified of the stops that the supervisor has requested.</param>
+internal sealed unsafe class SignalTracer(CallFilter filter, ThreadStops stops)
 {
     // The kernel's internal results of an interrupted call (include/linux/errno.h).
     private const long RestartIfAllowed = -512;
@@ -29,6 +30,7 @@ internal sealed unsafe class SignalTracer(CallFilter filter)
         SetRegister = 6,
         Continue = 7,
         GetRegisters = 12,
+        GetSignal = 0x4202,
         Seize = 0x4206,
         Listen = 0x4208,
     }
@@ -56,6 +58,12 @@ internal sealed unsafe class SignalTracer(CallFilter filter)
         int traceEvent = status >> 8;
         if (traceEvent == 0)
         {
+            if (signal == ThreadStops.Signal && IsOwnSignal(thread))
+            {
+                stops.OnStopped(thread);
+                signal = 0;
+            }
+
             RestartCall(thread);
             Trace(Request.Continue, thread, 0, signal);
         }
@@ -68,6 +76,16 @@ internal sealed unsafe class SignalTracer(CallFilter filter)
 
     private static bool Trace(Request request, int thread, nint address, nint data) =>
         Linux.Call(SystemCall.Trace, (nint)request, thread, address, data) == 0;
+
+    // Checks si_code and si_pid of the pending siginfo_t.
+    private static bool IsOwnSignal(int thread)
+    {
+        const int SentToThread = -6;
+        int* signal = stackalloc int[32];
+        return Trace(Request.GetSignal, thread, 0, (nint)signal)
+            && signal[2] == SentToThread
+            && signal[4] == Environment.ProcessId;
+    }
 
     // Tracing makes ignored signals wake a process, such as SIGCHLD without a handler (BUGS in ptrace(2)). These calls
     // would then fail with EINTR: those on a socket if it has a timeout. epoll_wait isn't restarted, because its
@@ -95,7 +113,17 @@ internal sealed unsafe class SignalTracer(CallFilter filter)
             && !(
                 ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags)
                 && (flags & Linux.DoNotWait) != 0
-            );
+            )
+            && !(TrackedDescriptors.IsStream(descriptor) && file.Kind == FileKind.Pipe && HasRoom(thread, descriptor));
+    }
+
+    private static bool HasRoom(int thread, int pipe)
+    {
+        // struct pollfd: the descriptor, and POLLOUT in the lower half of the second word.
+        int* request = stackalloc int[] { ProcessFolder.Reopen(thread, pipe, Linux.WriteOnly), 4 };
+        bool hasRoom = Linux.Call(SystemCall.Poll, (nint)request, 1, 0) == 1;
+        Linux.Call(SystemCall.Close, request[0]);
+        return hasRoom;
     }
 
     private void RestartCall(int thread)

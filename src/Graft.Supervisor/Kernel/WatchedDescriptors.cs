@@ -27,21 +27,21 @@ internal static class WatchedDescriptors
     }
 
     /// <summary>Finds a watched number that a process doesn't use. Returns false if none is safe to use.</summary>
-    internal static bool TryFindFree(int process, out int descriptor)
+    /// <param name="process">The process.</param>
+    /// <param name="isOdd">Whether the number must be odd or even, or null for either.</param>
+    /// <param name="descriptor">Receives the number.</param>
+    internal static bool TryFindFree(int process, bool? isOdd, out int descriptor)
     {
         foreach ((int first, int count) in Ranges)
         {
-            // Installing a descriptor replaces any descriptor with the same number, which another thread might open in
-            // the meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the
-            // range are free.
-            if (!IsFree(process, first - count) || !IsFree(process, first - 1))
+            if (!IsUsable(process, first, count))
             {
                 continue;
             }
 
             for (descriptor = first + count - 1; descriptor >= first; descriptor--)
             {
-                if (IsFree(process, descriptor))
+                if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor))
                 {
                     return true;
                 }
@@ -51,6 +51,15 @@ internal static class WatchedDescriptors
         descriptor = 0;
         return false;
     }
+
+    /// <summary>Returns whether a descriptor can be installed in a range of numbers.</summary>
+    /// <remarks>
+    /// Installing a descriptor replaces any descriptor with the same number, which another thread might open in the
+    /// meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the range are
+    /// free.
+    /// </remarks>
+    internal static bool IsUsable(int process, int first, int count) =>
+        IsFree(process, first - count) && IsFree(process, first - 1);
 
     /// <summary>Returns whether a process can write to a file through a descriptor that isn't watched.</summary>
     internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>
@@ -98,7 +107,7 @@ internal static class WatchedDescriptors
         return count;
     }
 
-    private static bool IsFree(int process, int descriptor)
+    internal static bool IsFree(int process, int descriptor)
     {
         Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
         ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);

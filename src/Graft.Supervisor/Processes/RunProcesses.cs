@@ -20,7 +20,7 @@ internal sealed unsafe class RunProcesses : IDisposable
 
     // The exit codes of unknown processes that exited during a start. One of them may be the process being started.
     private readonly Dictionary<int, int> _early = [];
-    private readonly CallFilter _filter = new((ulong)Spawner.PathBuffer);
+    private readonly CallFilter _filter;
     private readonly SignalTracer _tracer;
     private readonly Action _changed;
     private volatile bool _haveAllExited;
@@ -34,9 +34,12 @@ internal sealed unsafe class RunProcesses : IDisposable
     private IOException? _refusal;
 
     /// <param name="changed">Called on another thread when a started process exits, and when all have exited.</param>
-    internal RunProcesses(Action changed)
+    /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
+    internal RunProcesses(Action changed, bool tracksWrites)
     {
-        _tracer = new SignalTracer(_filter);
+        _filter = new CallFilter((ulong)Spawner.PathBuffer, tracksWrites);
+        Stops = new ThreadStops(changed);
+        _tracer = new SignalTracer(_filter, Stops);
         _changed = changed;
         new Thread(StartAll) { IsBackground = true, Name = "program" }.Start();
         new Thread(WaitForAll) { IsBackground = true, Name = "processes" }.Start();
@@ -48,6 +51,8 @@ internal sealed unsafe class RunProcesses : IDisposable
         Exited = 1,
         Trapped = 4,
     }
+
+    internal ThreadStops Stops { get; }
 
     /// <summary>The first process, which represents the application.</summary>
     internal StartedProcess Program { get; } = new();
@@ -223,7 +228,7 @@ internal sealed unsafe class RunProcesses : IDisposable
         const int NoChildren = 10;
         lock (_lock)
         {
-            _waitingThread = ThreadInterrupt.Enable();
+            Stops.Tracer = _waitingThread = ThreadInterrupt.Enable();
         }
 
         while (true)

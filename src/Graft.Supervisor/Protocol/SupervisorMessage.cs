@@ -22,6 +22,10 @@ internal enum SupervisorMessage : byte
     Started = 13,
     Barrier = 14,
     Pong = 15,
+
+    // The following kinds are sent only with --track-writes.
+    Reply = 16,
+    Stage = 17,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>
@@ -37,6 +41,10 @@ internal enum NodeMessage : byte
     Rules = 8,
     PartHandled = 9,
     Ping = 10,
+    Settle = 11,
+    Pause = 12,
+    Resume = 13,
+    TakeWritten = 14,
 }
 
 /// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>

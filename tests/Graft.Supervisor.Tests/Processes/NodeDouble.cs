@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using Graft.Testing;
 
@@ -24,6 +26,8 @@ internal sealed class NodeDouble : IDisposable
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
     private readonly bool _isOldNode;
+    private readonly ConcurrentQueue<ByteRange[]?> _replies = [];
+    private List<ulong>? _heldBarriers;
     private bool _isHolding;
     private bool _isDelayingParts;
     private readonly ManualResetEventSlim _isReading = new(true);
@@ -160,6 +164,8 @@ internal sealed class NodeDouble : IDisposable
         }
     }
 
+    internal int HeldBarriers => _heldBarriers?.Count ?? 0;
+
     /// <summary>If set, commits are rejected and discarded, and barriers fail.</summary>
     internal bool IsRefusing { get; set; }
 
@@ -207,6 +213,26 @@ internal sealed class NodeDouble : IDisposable
         byte[] bytes = new byte[MessageHeader.Size];
         new MessageHeader(0, (byte)kind, 0, flags, number).Write(bytes);
         _node.Send(bytes);
+    }
+
+    /// <summary>Sends a request of a capture, and waits for the reply.</summary>
+    internal ByteRange[]? Request(NodeMessage kind, params ReadOnlySpan<WrittenRequest> body)
+    {
+        byte[] bytes = [.. new byte[MessageHeader.Size], .. MemoryMarshal.AsBytes(body)];
+        new MessageHeader(bytes.Length - MessageHeader.Size, (byte)kind, 0, 0, 0).Write(bytes);
+        _node.Send(bytes);
+        WaitFor(() => !_replies.IsEmpty);
+        return _replies.TryDequeue(out ByteRange[]? reply) ? reply : null;
+    }
+
+    /// <summary>While holding, barriers and requests to stage a file aren't decided.</summary>
+    internal void HoldBarriers(bool isHolding)
+    {
+        lock (_lock)
+        {
+            _heldBarriers?.ForEach(number => TrySend(NodeMessage.Decision, true, number));
+            _heldBarriers = isHolding ? [] : null;
+        }
     }
 
     internal void ExtendLease(TimeSpan time) =>
@@ -370,7 +396,15 @@ internal sealed class NodeDouble : IDisposable
             case SupervisorMessage.Found:
                 Found = [.. Found, ((Finding)message.Number, Encoding.UTF8.GetString(body))];
                 break;
-            case SupervisorMessage.Barrier:
+            case SupervisorMessage.Reply:
+                _replies.Enqueue(
+                    message.Flags == 0 ? null : MemoryMarshal.Cast<byte, ByteRange>(body.AsSpan()).ToArray()
+                );
+                break;
+            case SupervisorMessage.Barrier or SupervisorMessage.Stage when _heldBarriers is not null:
+                _heldBarriers.Add(message.Number);
+                break;
+            case SupervisorMessage.Barrier or SupervisorMessage.Stage:
                 TrySend(NodeMessage.Decision, !IsRefusing, message.Number);
                 break;
             case SupervisorMessage.Dropped:

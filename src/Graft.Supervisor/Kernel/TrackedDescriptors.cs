@@ -1,0 +1,60 @@
+namespace Graft.Supervisor;
+
+/// <summary>
+/// The descriptor numbers that the application gets for writing to ordinary files in the replicated directories. The
+/// filter recognizes them in the same way as <see cref="WatchedDescriptors"/>.
+/// </summary>
+internal static class TrackedDescriptors
+{
+    internal static readonly (int First, int Count)[] Ranges = [(640, 128), (2560, 512), (12288, 2048), (57344, 4096)];
+
+    /// <summary>Returns whether the filter intercepts every write through a descriptor.</summary>
+    internal static bool ReportsAllWrites(int descriptor)
+    {
+        bool isFound = WatchedDescriptors.Contains(descriptor) && int.IsOddInteger(descriptor);
+        foreach ((int first, int count) in Ranges)
+        {
+            isFound |= descriptor >= first && descriptor < first + count;
+        }
+
+        return isFound;
+    }
+
+    /// <summary>Returns whether a descriptor is stdout or stderr, for which the filter intercepts seeks.</summary>
+    internal static bool IsStream(int descriptor) => descriptor is 1 or 2;
+
+    /// <summary>Finds a number that a process doesn't use, with a bounded number of probes.</summary>
+    /// <param name="process">The process.</param>
+    /// <param name="seed">Selects the first probe, and should differ between calls.</param>
+    /// <param name="descriptor">Receives the number.</param>
+    internal static bool TryFindFree(int process, ulong seed, out int descriptor)
+    {
+        const int Probes = 16;
+        const int Stride = 37;
+        descriptor = 0;
+
+        // A process that has closed a standard stream may rely on getting the lowest free number.
+        for (int stream = 0; stream <= 2; stream++)
+        {
+            if (WatchedDescriptors.IsFree(process, stream))
+            {
+                return false;
+            }
+        }
+
+        foreach ((int first, int count) in Ranges)
+        {
+            bool isUsable = WatchedDescriptors.IsUsable(process, first, count);
+            for (int probe = 0; isUsable && probe < Probes; probe++)
+            {
+                descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
+                if (WatchedDescriptors.IsFree(process, descriptor))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+}

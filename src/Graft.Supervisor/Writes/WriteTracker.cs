@@ -1,0 +1,350 @@
+namespace Graft.Supervisor;
+
+/// <summary>
+/// Follows the application's changes to ordinary files in the replicated directories, and holds its calls for pauses
+/// and back-pressure (docs/internals/file-writes.md).
+/// </summary>
+internal sealed class WriteTracker
+{
+    private readonly CallListener _listener;
+    private readonly HeldCalls _opener;
+    private readonly IGuardedDatabases _databases;
+    private readonly RunRoots _roots;
+    private readonly NodeSocket _node;
+    private readonly RunningCalls _running;
+    private readonly WrittenFiles _files;
+    private readonly MappedFiles _mapped;
+    private readonly WritePacer _pacer;
+    private readonly PacedWrites _writes;
+    private readonly ProgramPause _pause;
+    private readonly IncomingFiles _incoming;
+    private readonly CallerPath _path = new();
+    private readonly Queue<Notification> _held = [];
+    private bool _hasSandbox;
+
+    internal WriteTracker(
+        CallListener listener,
+        HeldCalls opener,
+        IGuardedDatabases databases,
+        RunRoots roots,
+        ThreadStops stops,
+        NodeSocket node
+    )
+    {
+        (_listener, _opener, _databases, _roots, _node) = (listener, opener, databases, roots, node);
+        _running = new RunningCalls(stops);
+        _files = new WrittenFiles(_running, roots);
+        _mapped = new MappedFiles(_files, roots, node);
+        _pacer = new WritePacer(() => node.SendBarrier(isForWriter: true), TimeProvider.System);
+        _writes = new PacedWrites(listener, _running, _pacer);
+        _incoming = new IncomingFiles(roots, node);
+        _pause = new ProgramPause(_running, stops, roots, node);
+    }
+
+    /// <summary>The calls that were held, and must now be handled again.</summary>
+    internal Queue<Notification> Released { get; } = [];
+
+    /// <inheritdoc cref="ProgramPause.HasRequests"/>
+    internal bool HasRequests => _pause.HasRequests;
+
+    /// <summary>Replies to the node's requests whose calls have ended.</summary>
+    internal void Poll() => _pause.Poll(_held);
+
+    /// <summary>Handles a message from the node.</summary>
+    internal void Handle(in MessageHeader message)
+    {
+        switch ((NodeMessage)message.Kind)
+        {
+            case NodeMessage.Settle:
+                _pause.Settle(message.Number);
+                break;
+            case NodeMessage.Pause:
+                _pause.Pause();
+                _pause.Settle(message.Number);
+                break;
+            case NodeMessage.Resume:
+                Resume();
+                break;
+            case NodeMessage.TakeWritten:
+                _node.SendReply(message.Number, _files.Take(_node.LastRequest));
+                break;
+            case NodeMessage.Decision when _incoming.TryRelease(message.Number, out Notification call):
+                _held.Enqueue(call);
+                Release();
+                break;
+            case NodeMessage.Decision when _pacer.Decide(message.Number):
+                Release();
+                break;
+        }
+    }
+
+    internal void Resume()
+    {
+        _pause.Resume();
+        Release();
+    }
+
+    /// <summary>Examines every call first. Returns true if the call was answered or is being held.</summary>
+    internal bool TryHandle(in Notification call)
+    {
+        _running.OnCall(call);
+        if (_pause.IsPaused)
+        {
+            _held.Enqueue(call);
+            return true;
+        }
+
+        switch ((SystemCall)call.Number)
+        {
+            case SystemCall.Write or SystemCall.WriteAt or SystemCall.WriteVector or SystemCall.WriteVectorAt:
+            case SystemCall.WriteVectorAt2 or SystemCall.SendFile or SystemCall.Control or SystemCall.Seek:
+            case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
+                return TryHandleFile(call, call.Argument0) || TryPass(call, call.Argument0);
+            case SystemCall.Splice or SystemCall.CopyFileRange:
+                return TryHandleFile(call, call.Argument2) || TryPass(call, call.Argument2);
+            case SystemCall.Map:
+                return TryHandleFile(call, call.Argument4) || TryPass(call, call.Argument4);
+            case SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
+            case SystemCall.FileTruncate or SystemCall.Allocate:
+                return TryHandleFile(call, call.Argument0);
+            case SystemCall.FlushMemory:
+                _mapped.SyncMemory(call.Process, RangeOf(call.Argument0, call.Argument1));
+                return false;
+            case SystemCall.FlushAll or SystemCall.FlushFileSystem:
+                _mapped.SyncAll();
+                return false;
+            case SystemCall.LandlockRestrict:
+                _hasSandbox = true;
+                return false;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Answers an open of an ordinary file with a tracked descriptor, or returns false.</summary>
+    internal bool TryOpen(in Notification call, CallerPath path, in OpenArguments open)
+    {
+        bool exists = path.Status.Kind == FileKind.Regular;
+        bool isReplicated = _roots.IsReplicated(path.Real);
+        if (!isReplicated && _files.Find(path.Status.Identity) is null)
+        {
+            return false;
+        }
+
+        WrittenFile? file = exists ? _files.Get(path.Status) : null;
+        bool truncates = (open.Flags & Linux.Truncate) != 0;
+        if (truncates)
+        {
+            file?.Resize(0);
+        }
+
+        // The supervisor's open would evade the restrictions of Landlock and openat2. SQLite only maps its -shm file.
+        if (
+            isReplicated
+            && !_hasSandbox
+            && (SystemCall)call.Number != SystemCall.OpenAt2
+            && DatabasePath.Split(path.Real, out _) != FileRole.Shared
+            && _opener.TryOpenTracked(call, path.Real, open, out FileStatus opened)
+        )
+        {
+            if (!exists && opened.Length == 0)
+            {
+                _files.AddCreated(opened.Identity);
+            }
+            else if (opened.Identity != path.Status.Identity)
+            {
+                _files.Get(opened).IsUntracked = true;
+            }
+
+            return true;
+        }
+
+        file?.AddWriter(truncates ? 0 : open.Flags, isStreamAtEnd: false);
+        _running.Begin(file);
+        return false;
+    }
+
+    /// <summary>Records that the supervisor has opened a file that may or may not become a database.</summary>
+    internal void OnCandidateOpened(CallerPath path)
+    {
+        FileStatus status = DatabasePath.Examine(path.Real);
+        if (path.Status.Kind != FileKind.Regular)
+        {
+            _files.AddCreated(status.Identity);
+        }
+
+        _files.Get(status).IsUntracked |= !TrackedDescriptors.ReportsAllWrites(_opener.LastWatched);
+    }
+
+    internal void OnTruncate(CallerPath path, ulong length)
+    {
+        if (_roots.IsReplicated(path.Real) || _files.Find(path.Status.Identity) is not null)
+        {
+            Resize(_files.Get(path.Status), path.Status, length);
+        }
+    }
+
+    /// <summary>Records that the current call deletes, replaces or creates a name.</summary>
+    internal void OnReplace(CallerPath path)
+    {
+        // Another file may reuse the inode number.
+        if (path.Status.LinkCount == 1)
+        {
+            _files.Forget(path.Status.Identity);
+            _mapped.Forget(path.Status.Identity);
+        }
+
+        if (_roots.Contains(path.Real))
+        {
+            _running.Begin();
+        }
+    }
+
+    /// <inheritdoc cref="IncomingFiles.TryHold"/>
+    internal bool TryHoldIncoming(in Notification call, CallerPath from, CallerPath to, bool isLink) =>
+        _incoming.TryHold(call, from, to, isLink);
+
+    internal void OnRename(CallerPath from, CallerPath to)
+    {
+        OnReplace(to);
+        _mapped.OnRename(from.Real, to.Real);
+        if (_roots.IsReplicated(from.Real))
+        {
+            _running.Begin();
+        }
+        else
+        {
+            _files.Forget(from.Status.Identity);
+        }
+    }
+
+    private static ByteRange RangeOf(ulong offset, ulong length) => unchecked(ByteRange.Of((long)offset, (long)length));
+
+    private void Release()
+    {
+        while (_held.TryDequeue(out Notification call))
+        {
+            if (_listener.IsHeld(call.Id))
+            {
+                Released.Enqueue(call);
+            }
+            else
+            {
+                _writes.Forget(call.Id);
+            }
+        }
+    }
+
+    // The databases' guards expect these calls only for watched descriptors.
+    private bool TryPass(in Notification call, ulong descriptor)
+    {
+        bool passes = !WatchedDescriptors.Contains(unchecked((int)descriptor));
+        if (passes)
+        {
+            _listener.Continue(call.Id);
+        }
+
+        return passes;
+    }
+
+    private bool TryHandleFile(in Notification call, ulong argument)
+    {
+        const ulong Writable = 2;
+        int descriptor = unchecked((int)argument);
+        if (FindFile(call.Process, descriptor, out FileStatus status) is not { } file)
+        {
+            return false;
+        }
+
+        switch ((SystemCall)call.Number)
+        {
+            case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
+                return TryDuplicate(call, descriptor, status, file);
+            case SystemCall.Seek:
+                file.IsUntracked |= file.HasStream;
+                _running.Begin(file);
+                break;
+            case SystemCall.FileTruncate:
+                Resize(file, status, call.Argument1);
+                break;
+            case SystemCall.Allocate:
+                Allocate(call, status, file);
+                break;
+            case SystemCall.Control:
+                Resize(file, status, 0);
+                break;
+            case SystemCall.Map when (call.Argument2 & Writable) != 0:
+                _mapped.OnMap(call.Process, descriptor, status, file);
+                break;
+            case SystemCall.Flush or SystemCall.FlushData when file.IsMapped:
+                file.Ranges.Add(ByteRange.StartingAt(0));
+                break;
+            case SystemCall.FlushRange when file.IsMapped || file.IsUntracked:
+                // A length of 0 means the rest of the file (sync_file_range(2)).
+                ulong length = call.Argument2 == 0 ? long.MaxValue : call.Argument2;
+                _mapped.SyncFile(call.Process, descriptor, status, RangeOf(call.Argument1, length));
+                break;
+            case SystemCall.Map or SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
+                break;
+            case var _ when !_writes.TryAdmit(call, descriptor, status, file):
+                _held.Enqueue(call);
+                return true;
+        }
+
+        return false;
+    }
+
+    private WrittenFile? FindFile(int thread, int descriptor, out FileStatus status) =>
+        ProcessFolder.TryExamine(thread, descriptor, out status)
+        && status is { Kind: FileKind.Regular, LinkCount: > 0 }
+        && !(_databases.TryFind(status.Identity, out int database, out _) && _databases.IsPromoted(database))
+        && (
+            _files.Find(status.Identity) is not null
+            || (_path.TryResolveDescriptor(thread, descriptor, status) && _roots.IsReplicated(_path.Real))
+        )
+            ? _files.Get(status)
+            : null;
+
+    private void Resize(WrittenFile file, in FileStatus status, ulong offset)
+    {
+        long from = (long)Math.Min(offset, (ulong)status.Length);
+        file.Resize(from);
+        _running.Begin(file, ByteRange.StartingAt(from));
+    }
+
+    private void Allocate(in Notification call, in FileStatus status, WrittenFile file)
+    {
+        // FALLOC_FL_KEEP_SIZE, and that flag with FALLOC_FL_PUNCH_HOLE or FALLOC_FL_ZERO_RANGE (fallocate(2)).
+        switch (unchecked((int)call.Argument1))
+        {
+            case 0 or 1:
+                Resize(file, status, ulong.MaxValue);
+                break;
+            case 0x3 or 0x11:
+                _running.Begin(file, RangeOf(call.Argument2, call.Argument3));
+                break;
+            default:
+                Resize(file, status, call.Argument2);
+                break;
+        }
+    }
+
+    private bool TryDuplicate(in Notification call, int descriptor, in FileStatus status, WrittenFile file)
+    {
+        bool hasTarget = (SystemCall)call.Number is SystemCall.Duplicate2 or SystemCall.Duplicate3;
+        int target = hasTarget ? unchecked((int)call.Argument1) : -1;
+        if (!hasTarget && _opener.TryDuplicateTracked(call, status.Identity))
+        {
+            return true;
+        }
+
+        if (!TrackedDescriptors.ReportsAllWrites(target))
+        {
+            ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
+            file.AddWriter(flags, TrackedDescriptors.IsStream(target) && position >= status.Length);
+            _running.Begin(file);
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,133 @@
+using System.Diagnostics;
+
+namespace Graft.Supervisor;
+
+/// <summary>
+/// Records which parts of ordinary files the application has changed, so that the node needn't compare all of a large
+/// file. Forgetting a file is safe: the node then compares the whole file once.
+/// </summary>
+/// <param name="running">The calls that may not have ended.</param>
+/// <param name="roots">The replicated directories.</param>
+internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
+{
+    private const int CountMax = 1 << 15;
+
+    // Searches delay the application's calls, so they may use one part in this many of the time.
+    private const int SearchPauseFactor = 20;
+
+    private readonly Dictionary<FileIdentity, WrittenFile> _files = [];
+    private readonly long _startedNs = NowNs;
+    private bool _hasEvicted;
+    private long _nextSearch;
+
+    private static long NowNs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
+
+    internal WrittenFile? Find(FileIdentity file) => _files.GetValueOrDefault(file);
+
+    /// <summary>Returns the record of a file that a call is about to change.</summary>
+    internal WrittenFile Get(in FileStatus status)
+    {
+        WrittenFile file = Find(status.Identity) ?? Add(status.Identity, status.ChangedNs);
+        file.Check(status.Length, status.ModifiedNs);
+        return file;
+    }
+
+    /// <summary>Records a file that the supervisor has just created, and that has no other descriptors.</summary>
+    internal void AddCreated(FileIdentity identity)
+    {
+        WrittenFile file = Add(identity, 0);
+        file.ForgetWriters();
+        file.Resize(0);
+    }
+
+    internal void Forget(FileIdentity file) => _files.Remove(file);
+
+    /// <summary>
+    /// Returns the ranges that may have changed since the last call, apart from appended data. Returns null if they
+    /// are unknown.
+    /// </summary>
+    internal ByteRange[]? Take(in WrittenRequest request)
+    {
+        var identity = new FileIdentity(request.Device, request.Inode);
+        WrittenFile file = Find(identity) ?? Add(identity, request.ChangedNs);
+        file.Check(request.Length, request.ChangedNs);
+        bool isKnown = !file.IsUntracked;
+        if (file is { Mapper: not 0, Ranges.IsEmpty: true } && !SharedMapping.CanWrite(file.Mapper, request.Inode))
+        {
+            // The application has closed the file, possibly without syncing the mapping.
+            (isKnown, file.Mapper) = (false, 0);
+        }
+
+        ByteRange[] ranges = file.Ranges.Take();
+        bool mayGainWriter = false;
+        foreach (ByteRange unfinished in running.ListRanges(file))
+        {
+            file.Ranges.Add(unfinished);
+            mayGainWriter |= unfinished.Length == 0;
+        }
+
+        if (file.IsUntracked && !mayGainWriter && Stopwatch.GetTimestamp() >= _nextSearch)
+        {
+            SearchWriters(identity, file);
+        }
+
+        // The request's size may be from before a truncation.
+        file.TakenLength =
+            file.TakenLength >= 0 ? request.Length
+            : file.Ranges.IsEmpty ? 0
+            : -1;
+        file.TakenNs = NowNs;
+        return isKnown ? ranges : null;
+    }
+
+    private WrittenFile Add(FileIdentity identity, long changedNs)
+    {
+        if (_files.Count >= CountMax)
+        {
+            // The node asks only for large files, so keep those.
+            _hasEvicted = true;
+            int kept = 0;
+            foreach ((FileIdentity key, WrittenFile each) in _files)
+            {
+                if ((each.TakenNs == _startedNs && !each.IsMapped) || ++kept > CountMax / 2)
+                {
+                    _files.Remove(key);
+                }
+            }
+        }
+
+        return _files[identity] = new WrittenFile
+        {
+            IsUntracked = _hasEvicted || changedNs >= _startedNs,
+            TakenNs = _startedNs,
+        };
+    }
+
+    private void SearchWriters(FileIdentity identity, WrittenFile file)
+    {
+        long started = Stopwatch.GetTimestamp();
+        var tree = new ProcessTree();
+        tree.Read();
+        file.ForgetWriters();
+        foreach (int process in tree.Processes)
+        {
+            bool isInRun = tree.IsDescendant(process);
+            foreach ((int descriptor, FileStatus status) in UntrackedWriter.List(process, isInRun, roots))
+            {
+                if (status.Identity == identity)
+                {
+                    ProcessFolder.TryReadPosition(process, descriptor, out long position, out int flags);
+                    bool isStream = isInRun && TrackedDescriptors.IsStream(descriptor);
+                    file.AddWriter(flags, isStream && position >= status.Length);
+                }
+            }
+
+            if (isInRun && SharedMapping.CanWrite(process, identity.Number))
+            {
+                (file.IsMapped, file.Mapper) = (true, process);
+            }
+        }
+
+        _nextSearch = started + ((Stopwatch.GetTimestamp() - started) * SearchPauseFactor);
+    }
+}

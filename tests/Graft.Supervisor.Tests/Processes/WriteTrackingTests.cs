@@ -1,0 +1,201 @@
+namespace Graft.Supervisor.Tests;
+
+/// <summary>Tests written ranges, pauses and back-pressure for the ordinary files of a replicated directory.</summary>
+public sealed class WriteTrackingTests : IDisposable
+{
+    // Executes each line of input, and prints one line in response.
+    private const string Interpreter = """
+        import ctypes, fcntl, mmap, os, shutil, sqlite3, subprocess, sys, threading
+        libc = ctypes.CDLL(None)
+        out = os.dup(1)
+        def start(work):
+            global worker
+            worker = threading.Thread(target=work); worker.start()
+        for line in sys.stdin:
+            try: exec(line); os.write(out, b"ok\n")
+            except Exception as error: os.write(out, f"{error!r}\n".encode())
+        """;
+
+    private readonly ProgramFolder _folder = new();
+    private readonly NodeDouble _node;
+
+    public WriteTrackingTests()
+    {
+        Directory.CreateDirectory(PathOf(""));
+        File.WriteAllBytes(PathOf("old"), new byte[100_000]);
+        _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
+        _node = _folder.StartWith([], "python3", "-B", "-c", Interpreter);
+    }
+
+    public void Dispose()
+    {
+        _node.Dispose();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public void Every_kind_of_write_reports_its_range()
+    {
+        Run("f = os.open('data/old', os.O_RDWR | os.O_DSYNC); s = os.open('source', os.O_RDWR | os.O_CREAT)");
+        Run("os.pwrite(s, b'12345', 0)");
+
+        Assert.Equal("10-14 50-74", Written("os.pwrite(f, b'x' * 24, 50); os.pwrite(f, b'four', 10)"));
+        Assert.Equal("", Written("os.fsync(f)"));
+        Assert.Equal("7-12", Written("os.lseek(f, 7, 0); os.write(f, b'ab'); os.writev(f, [b'c', b'de'])"));
+        Assert.Equal("12-16", Written("os.sendfile(f, s, 1, 1 << 30)"));
+        Assert.Equal("90-93", Written("os.pwritev(f, [b'abc'], 90, os.RWF_SYNC)"));
+        Assert.Equal("200-205", Written("os.copy_file_range(s, f, 1 << 30, 0, 200)"));
+        Assert.Equal("30-32", Written("r, w = os.pipe(); os.write(w, b'ab'); os.splice(r, f, 2, offset_dst=30)"));
+        Assert.Equal("4096-8192", Written("libc.fallocate(f, 3, ctypes.c_long(4096), ctypes.c_long(4096))"));
+        Assert.Equal("100000-", Written("with open('data/old', 'a') as log: log.write('line')"));
+        Assert.Equal("500-", Written("os.ftruncate(f, 500); os.ftruncate(f, 100000)"));
+        Assert.Equal("400-", Written("os.truncate('data/old', 400)"));
+        Assert.Equal("0-", Written("open('data/old', 'w').close()"));
+
+        // This file could still become a database, and these are the sizes that the filter skips for SQLite.
+        Assert.Equal("0-", Written("n = os.open('data/new', os.O_RDWR | os.O_CREAT)", "new"));
+        Assert.Equal("10-14 50-74", Written("os.pwrite(n, b'x' * 24, 50); os.pwrite(n, b'four', 10)", "new"));
+    }
+
+    [Fact]
+    public void Ranges_are_unknown_while_a_descriptor_can_overwrite_data_unseen()
+    {
+        Assert.Equal("unknown", Written("f = os.open('data/old', os.O_WRONLY); os.dup2(f, 9)"));
+        Assert.Equal("unknown", Written("os.write(9, b'x'); os.pwrite(f, b'x', 5)"));
+        Run("os.close(9)");
+        _node.WaitFor(() => Written("os.pwrite(f, b'x', 5)") == "5-6");
+
+        // A redirected stream only appends, until it seeks.
+        Assert.Equal("", Written("os.lseek(f, 0, 2); os.dup2(f, 1); os.dup2(1, 2); os.close(f)"));
+        Assert.Equal("", Written("os.write(1, b'line'); os.write(2, b'line')"));
+        Assert.Equal("unknown", Written("os.lseek(1, 0, 0); os.write(1, b'x')"));
+
+        Assert.Equal("0-", Written("g = os.open('data/new', os.O_WRONLY | os.O_CREAT)", "new"));
+        _node.WaitFor(() =>
+        {
+            File.WriteAllText(PathOf("new"), "from outside");
+            return Written("os.write(g, b'x')", "new") == "unknown";
+        });
+    }
+
+    [Fact]
+    public void Every_way_to_sync_a_mapping_is_reported()
+    {
+        Run("f = os.open('data/old', os.O_RDWR); libc.mmap.restype = P = ctypes.c_void_p; L = ctypes.c_long");
+        Run("m = libc.mmap(None, L(65536), 3, 1, f, L(4096))");
+        (string Call, string Ranges)[] cases =
+        [
+            ("libc.msync(P(m + 4096), L(10), 4)", "8192-12288"),
+            ("os.fdatasync(f)", "0-"),
+            ("libc.sync_file_range(f, L(8192), L(4096), 7)", "8192-12288"),
+            // The invalid descriptor keeps the kernel from flushing the files of other tests.
+            ("libc.syncfs(-1)", "0-"),
+        ];
+        foreach ((string call, string ranges) in cases)
+        {
+            int before = _node.Hints.Count;
+            Assert.Equal(ranges, Written($"ctypes.memset(m + 4096, 1, 10); {call}"));
+            Assert.Contains((HintKind.Synced, "data/old"), _node.Hints.Skip(before));
+        }
+
+        Assert.Equal(
+            "0-",
+            Written("libc.munmap(P(m), L(65536)); os.rename('data/old', 'data/b'); libc.syncfs(-1)", "b")
+        );
+        Assert.Equal((HintKind.Synced, "data/b"), _node.Hints[^1]);
+    }
+
+    [Fact]
+    public void Tracked_descriptors_behave_like_ordinary_ones()
+    {
+        Run("os.umask(0o027); f = os.open('data/a', os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o444)");
+        Run("assert os.fstat(f).st_mode & 0o777 == 0o440 and not os.get_inheritable(f)");
+        Run("d = os.dup(f); os.write(d, b'abc'); assert os.lseek(f, 0, 1) == 3 and not os.get_inheritable(d)");
+        Run("assert os.get_inheritable(libc.dup(f))");
+        Assert.StartsWith("FileExistsError", _node.Ask("open('data/a', 'x')"), StringComparison.Ordinal);
+        Run("many = [open(f'data/{n}', 'w') for n in range(200)]; assert len({m.fileno() for m in many}) == 200");
+        Run("os.system('echo a > data/s; echo b >> data/s'); assert open('data/s').read() == 'a\\nb\\n'");
+        Run("sqlite3.connect('data/a.db').executescript('pragma journal_mode=wal; create table t as select 7')");
+        Run("os.close(2); assert os.open('data/errors', os.O_WRONLY | os.O_CREAT) == 2");
+
+        Assert.Equal("[(7,)]", _folder.QueryCopy("select * from t", "data/a.db"));
+    }
+
+    [Fact]
+    public void A_pause_holds_intercepted_writes_and_a_second_one_stops_the_others()
+    {
+        Run("f = os.open('data/a', os.O_WRONLY | os.O_CREAT); start(lambda: all(iter(lambda: os.write(f, b'x'), 0)))");
+        Run("shell = subprocess.Popen('while :; do echo; done > data/b', shell=True)");
+        _node.WaitFor(() => Size("a") > 0 && Size("b") > 0);
+
+        _node.Request(NodeMessage.Pause);
+        (long a, long b) = (Size("a"), Size("b"));
+        _node.WaitFor(() => Size("b") > b + 1000);
+        Assert.Equal(a, Size("a"));
+
+        _node.Request(NodeMessage.Pause);
+        _node.WaitFor(() => _node.Ask("assert ') t ' in open(f'/proc/{shell.pid}/stat').read()") == "ok");
+        Run("assert os.waitpid(shell.pid, os.WNOHANG | os.WUNTRACED) == (0, 0)");
+        b = Size("b");
+
+        _node.Send(NodeMessage.Resume, 0, 0);
+        _node.WaitFor(() => Size("a") > a && Size("b") > b);
+    }
+
+    [Fact]
+    public void Settling_does_not_wait_for_a_thread_that_computes_after_its_write()
+    {
+        _node.Type("os.write(os.open('data/a', os.O_WRONLY | os.O_CREAT), b'x'); any(iter(int, 1))");
+        _node.WaitFor(() => Size("a") == 1);
+
+        Assert.Null(_node.Request(NodeMessage.Settle));
+    }
+
+    [Fact]
+    public void A_large_file_delays_only_its_writer()
+    {
+        Run("data = os.urandom(20 << 20); open('source', 'wb').write(data); log = open('data/log', 'ab', 0)");
+        string[] writers =
+        [
+            "open('data/big', 'wb', 0).write(data)",
+            "open('data/big', 'ab', 0).writelines(data[n << 20:n + 1 << 20] for n in range(20))",
+            "shutil.copyfile('source', 'data/big')",
+            "os.system('dd if=source of=data/big bs=1M status=none')",
+            "os.rename('source', 'data/big')",
+        ];
+        foreach (string writer in writers)
+        {
+            _node.HoldBarriers(true);
+            Run($"start(lambda: {writer})");
+            _node.WaitFor(() => _node.HeldBarriers > 0);
+
+            Run("log.write(b'line'); assert worker.is_alive()");
+            Assert.InRange(Size("big"), 0, 2 * WritePacer.WindowMax);
+
+            _node.HoldBarriers(false);
+            Run("worker.join(); assert open('data/big', 'rb').read() == data; os.unlink('data/big')");
+        }
+    }
+
+    private string PathOf(string name) => Path.Join(_folder.Folder, "data", name);
+
+    private long Size(string name) => new FileInfo(PathOf(name)) is { Exists: true } file ? file.Length : 0;
+
+    private void Run(string line) => Assert.Equal("ok", _node.Ask(line));
+
+    private string Written(string line, string name = "old")
+    {
+        Run(line);
+
+        // Another intercepted call proves to the supervisor that the last write has ended.
+        Run("libc.fsync(-1)");
+        FileStatus file = DatabasePath.Examine(System.Text.Encoding.UTF8.GetBytes(PathOf(name)));
+        var request = new WrittenRequest(file.Identity.Device, file.Identity.Number, file.Length, file.ChangedNs);
+        return _node.Request(NodeMessage.TakeWritten, request) is { } ranges
+            ? string.Join(
+                ' ',
+                ranges.Select(static each => each.To == long.MaxValue ? $"{each.From}-" : $"{each.From}-{each.To}")
+            )
+            : "unknown";
+    }
+}
