@@ -6,7 +6,8 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="node">The connection to the node.</param>
-internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
+/// <param name="reportsOpens">Whether to report opens and truncations, which a node of release 0.3.0 needs.</param>
+internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool reportsOpens)
 {
     private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
     private readonly CallerStatus _caller = new();
@@ -65,7 +66,8 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node)
 
     private void SendHint(HintKind hint, int thread, CallerPath path)
     {
-        if (roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
+        bool isNeeded = reportsOpens || hint is HintKind.Synced or HintKind.Removing;
+        if (isNeeded && roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
         {
             bool reopens = hint is HintKind.Opened or HintKind.OpenedToAppend && path.Status.Kind == FileKind.Regular;
             node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length), isCounted: reopens);

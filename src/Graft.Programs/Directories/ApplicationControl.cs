@@ -6,7 +6,7 @@ namespace Graft.Programs;
 
 /// <summary>Sends the requests of a capture to the supervisor, and matches the replies. Thread-safe.</summary>
 /// <param name="link">The connection to the supervisor.</param>
-internal sealed class ApplicationControl(SupervisorLink link) : IApplicationControl
+internal sealed class ApplicationControl(SupervisorLink link) : IApplicationControl, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, TaskCompletionSource<ByteRange[]?>> _pending = [];
@@ -47,7 +47,7 @@ internal sealed class ApplicationControl(SupervisorLink link) : IApplicationCont
     }
 
     /// <summary>Completes all present and future requests, because the supervisor has exited.</summary>
-    internal void Close()
+    public void Dispose()
     {
         lock (_gate)
         {

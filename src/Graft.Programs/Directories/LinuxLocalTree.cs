@@ -187,6 +187,12 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public IEnumerable<ulong> ListWritten(TreePath root) =>
         WriterSearch.List().Select(file => file.ToLocal(_roots[root].Device).Inode);
 
+    /// <summary>Opens the file at a real path as if it were at its future path. Returns null on failure.</summary>
+    internal ILocalFile? OpenIncoming(TreePath target, byte[] source) =>
+        FileCalls.Open(FileCalls.WorkingDirectory, source, FileCalls.DoNotFollow | Linux.DoNotWait) is >= 0 and int file
+            ? new LinuxFile(file, _roots[target.Root].Device, () => Describe(target))
+            : null;
+
     /// <summary>Opens the directories that have replaced roots, and creates missing ones.</summary>
     /// <returns>Whether any root was replaced.</returns>
     internal bool Reopen()

@@ -335,6 +335,16 @@ internal sealed class ProgramDirectories : IDisposable
     /// <summary>Returns the path on this machine of a path in the tree, for messages.</summary>
     internal string Locate(TreePath path) => _local.Describe(path);
 
+    /// <summary>Stages the file at a real path, which the application is about to move or link into a root.</summary>
+    internal async Task StageAsync(TreePath target, byte[] source, CancellationToken cancellation)
+    {
+        using ILocalFile? file = _local.OpenIncoming(target, source);
+        if (file?.Stat().Kind == LocalKind.File && _run is { } run)
+        {
+            await run.Sync.StageAsync(target, file, cancellation);
+        }
+    }
+
     private static async Task PauseAsync(TimeSpan pause, CancellationToken stop) =>
         await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -24,4 +24,7 @@ internal sealed record RunDatabases(
 
     /// <summary>Measures the application's waits for replication, for the health check.</summary>
     internal ApplicationDelays Delays { get; } = new(TimeProvider.System);
+
+    /// <summary>Stages a file before it gets a path in the tree, given that path and the file's real path.</summary>
+    internal Func<TreePath, byte[], CancellationToken, Task>? Stage { get; init; }
 }

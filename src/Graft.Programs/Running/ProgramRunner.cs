@@ -315,6 +315,7 @@ internal sealed class ProgramRunner(
                 {
                     Barrier = tracked?.Sync,
                     Hints = tracked?.Sync,
+                    Stage = directories is null ? null : directories.StageAsync,
                 },
                 pages,
                 Findings,
@@ -322,6 +323,7 @@ internal sealed class ProgramRunner(
                 logger
             );
             mayHaveProcesses = true;
+            tracked?.Sync.Application = program.Control;
             tracked?.Start(
                 root => program.Foreign(directories!.Locate(root), "The path no longer leads to the same directory."),
                 program.Fail

@@ -40,7 +40,6 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private volatile bool _hasQuorum = true;
     private Process? _process;
     private SupervisorLink? _link;
-    private HintCounters? _unreadHints;
 
     // The lease expiry as a Stopwatch timestamp, or 0 before the first lease.
     private long _leasedUntil;
@@ -81,6 +80,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 
     /// <summary>The barrier for HTTP responses, or null without replicated directories.</summary>
     internal ResponseBarrier? Responses { get; private set; }
+
+    /// <summary>The supervisor's part in captures, or null without replicated directories.</summary>
+    internal ApplicationControl? Control { get; private set; }
 
     private SupervisorLink Link => _link ?? throw new InvalidOperationException("The supervisor is not connected.");
 
@@ -194,7 +196,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 
         _link?.Dispose();
         Responses?.Close();
-        _unreadHints?.Dispose();
+        Control?.Dispose();
 
         // A process outside the run may have received one of the pipes, so don't wait for their end indefinitely.
         await _copying
@@ -214,7 +216,6 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(new UnixDomainSocketEndPoint(path));
             listener.Listen();
-            _unreadHints = _options.Roots.Count > 0 ? HintCounters.Create(path) : null;
             string[] arguments =
             [
                 .. _options.Supervisor.Skip(1),
@@ -233,6 +234,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 .. _options.Roots.SelectMany(static root => (string[])["--files", $"{root.Name}={root.Path}"]),
                 .. _options.Excludes.SelectMany(static pattern => (string[])["--exclude", pattern]),
                 .. _options.KeepsWal ? ["--keep-wal"] : (string[])[],
+                .. Databases.Barrier is null ? (string[])[] : ["--track-writes"],
                 _options.Command.Count > 0 ? "--" : "--idle",
                 .. _options.Command,
             ];
@@ -250,6 +252,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             }
 
             _link = new SupervisorLink(await accepted);
+            Control = Databases.Barrier is null ? null : new ApplicationControl(_link);
             Responses = Databases.Barrier is { } files ? new ResponseBarrier(files, _link.Ping) : null;
         }
         catch (OperationCanceledException exception)
@@ -286,6 +289,9 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private async Task<int?> ServeAsync()
     {
         await using var commits = new CommitRouter(_run, Databases, Link, this, reason => Log.Refused(_logger, reason));
+
+        // A commit may be waiting for a capture, so the requests of that capture must complete first.
+        using ApplicationControl? control = Control;
         int? exitCode = null;
         while (await Link.ReceiveAsync() is { } message)
         {
@@ -304,7 +310,15 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     var path = new TreePath(message.Body.ToArray());
                     int process = (int)(message.Header.Number & int.MaxValue);
                     Databases.Hints?.Add((FileHint)message.Header.Flags, process, path);
-                    _unreadHints?.Remove((uint)(message.Header.Number >> 32));
+                    break;
+                case SupervisorMessage.Reply:
+                    control?.OnReply(message);
+                    break;
+                case SupervisorMessage.Stage:
+                    _ = DelayWriterAsync(message.Header.Number, StageAsync(message.Body.ToArray()));
+                    break;
+                case SupervisorMessage.Barrier when message.IsYes:
+                    _ = DelayWriterAsync(message.Header.Number, Databases.Barrier!.WaitAsync(_ended.Token).AsTask());
                     break;
                 case SupervisorMessage.Barrier:
                     _ = DecideBarrierAsync(message.Header.Number);
@@ -332,6 +346,19 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
 
         return exitCode;
+    }
+
+    private Task StageAsync(byte[] request)
+    {
+        int end = Array.IndexOf(request, (byte)0);
+        return Databases.Stage!(new TreePath(request[..end]), request[(end + 1)..], _ended.Token);
+    }
+
+    // The writer continues after a failure too. The next commit or response reports that failure.
+    private async Task DelayWriterAsync(ulong number, Task replicated)
+    {
+        await replicated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Link.Decide(number, isCommitted: true);
     }
 
     // The supervisor reports the success of a graft exec command only after this decision.

@@ -6,7 +6,8 @@ namespace Graft.Supervisor;
 /// Counts the hints that the supervisor has sent and the node hasn't processed, in memory that both share. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The node looks at the application's descriptors after it has received a commit, and can then see the effect of a
+/// Only a node of release 0.3.0 creates the counters, and it starts this supervisor after a package upgrade.
+/// That node looks at the application's descriptors after it has received a commit, and can then see the effect of a
 /// call whose hint is still behind that commit in the socket. Paths share counters, so a count only means "maybe".
 /// </remarks>
 internal sealed unsafe class HintCounters : IDisposable
