@@ -351,7 +351,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private Task StageAsync(byte[] request)
     {
         int end = Array.IndexOf(request, (byte)0);
-        return Databases.Stage!(new TreePath(request[..end]), request[(end + 1)..], _ended.Token);
+        return Databases.Stage!(new TreePath(request.AsMemory(..end)), request[(end + 1)..], _ended.Token);
     }
 
     // The writer continues after a failure too. The next commit or response reports that failure.
