@@ -357,6 +357,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     // The writer continues after a failure too. The next commit or response reports that failure.
     private async Task DelayWriterAsync(ulong number, Task replicated)
     {
+        using ApplicationDelays.Wait delay = Databases.Delays.Begin();
         await replicated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Link.Decide(number, isCommitted: true);
     }
