@@ -2,35 +2,44 @@ using System.Data.Common;
 using Graft.Client;
 using Graft.Data;
 using Graft.Network;
+using Graft.Server;
 using Graft.Sqlite;
+using Graft.Storage;
 using Graft.Testing;
-using Graft.TestServer;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Graft.EntityFrameworkCore.Tests;
 
 /// <summary>Concurrent read-modify-write transactions of a client that can reach only a follower.</summary>
-public sealed class FollowerTransactionTests
+public sealed class FollowerTransactionTests : IDisposable
 {
+    private const string Schema = "CREATE TABLE Customers AS SELECT 1 AS Id, 'ann' AS Name, 0 AS Version";
     private const string Read = "SELECT Version + 1 FROM Customers";
     private const string Write = "UPDATE Customers SET Version = @version";
 
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-follower-");
+    private readonly SlowClock _clock = new();
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
     public async Task All_commit_with_synchronous_and_asynchronous_ADO_NET_and_EF_Core()
     {
-        await using GraftTestServer leader = await StartLeaderAsync();
-        await using GraftTestServer follower = await JoinAsync(leader);
-        string text = $"{follower.ConnectionString};Default Timeout=600";
+        await using GraftServer leader = await StartAsync(null);
+        await using GraftServer follower = await StartAsync(leader);
+        _clock.SetSlow(true);
+        await leader.Database.ExecuteAsync(new SqlRequest([new SqlStatement(Schema)]), default, Cancellation);
+        string text = $"Host={follower.Address};Default Timeout=600";
         var seams = new ClientSeams
         {
-            Network = new OneNodeNetwork(follower.Server.Address),
-            Time = TimeProvider.System,
+            Network = new OneNodeNetwork(follower.Address),
+            Time = _clock,
             Seed = 1,
         };
-        await using var clusters = new ClusterSource(new GraftConnectionStringBuilder(text), seams: seams);
+        await using var clusters = new ClusterSource(new GraftConnectionStringBuilder(text), _clock, seams);
         await using var source = new GraftDataSource(text, clusters);
         DbContextOptions<Shop> options = new DbContextOptionsBuilder<Shop>().UseGraft(source).Options;
         Func<Task<long>>[] forms =
@@ -44,59 +53,32 @@ public sealed class FollowerTransactionTests
 
         foreach (Func<Task<long>> form in forms)
         {
-            versions.AddRange(await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => DespiteOutageAsync(form))));
+            versions.AddRange(await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => form())));
         }
 
+        _clock.SetSlow(false);
         Assert.Equal(Enumerable.Range(1, 400).Select(static each => (long)each), versions.Order());
     }
 
-    // Neither limit may be reached on a busy machine.
-    private static async Task<GraftTestServer> StartLeaderAsync()
-    {
-        GraftTestServer leader = await GraftTestServer.StartAsync(
-            new()
-            {
-                Sql = "CREATE TABLE Customers AS SELECT 1 AS Id, 'ann' AS Name, 0 AS Version",
-                Configure = static options => options.DefaultTimeout = HangLimit.Duration,
-            },
-            Cancellation
-        );
-        SqliteDatabase database = leader.Server.Database;
-        await database.SetClusterSettingAsync(ClusterSetting.WriteLock, TimeSpan.FromMinutes(1), default, Cancellation);
-        await database.SetClusterSettingAsync(ClusterSetting.WriteTimeLimit, TimeSpan.Zero, default, Cancellation);
-        return leader;
-    }
-
     // The follower doesn't vote, so that there can be no election.
-    private static Task<GraftTestServer> JoinAsync(GraftTestServer leader) =>
-        GraftTestServer.StartAsync(
-            new()
-            {
-                Configure = options =>
-                {
-                    (options.Found, options.JoinAs, options.DefaultTimeout) = (
-                        false,
-                        MemberKind.Learner,
-                        HangLimit.Duration
-                    );
-                    options.Join.Add(leader.Server.Address);
-                    options.ConfigureNode += static node => node.ElectionTimeout = TimeSpan.FromSeconds(30);
-                },
-            },
-            Cancellation
-        );
-
-    // A busy machine can break a connection. No other failure is retried.
-    private static async Task<long> DespiteOutageAsync(Func<Task<long>> increment)
+    private Task<GraftServer> StartAsync(GraftServer? leader)
     {
-        try
+        var options = new ServerOptions
         {
-            return await increment();
-        }
-        catch (Exception failure) when (failure.ToString().Contains(" unreachable", StringComparison.Ordinal))
+            DataDirectory = _directory.CreateSubdirectory(leader is null ? "leader" : "follower").FullName,
+            Disk = new MemoryDisk(),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = leader is null,
+            DefaultTimeout = HangLimit.Duration,
+            ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+        };
+        if (leader is not null)
         {
-            return await increment();
+            options.JoinAs = MemberKind.Learner;
+            options.Join.Add(leader.Address);
         }
+
+        return GraftServer.StartAsync(options, new ServerParts { Time = _clock }, Cancellation);
     }
 
     private static Task<long> OnThreadAsync(Func<long> work) =>
