@@ -25,19 +25,25 @@ internal static class ArchivedMetadata
             return null;
         }
 
-        if (target.IsRestoring(other) || target.HasTables == false)
+        if (target.IsRestoring(other))
         {
-            return target.IsRestoring(other) || target.Accounts is { Accounts.IsEmpty: true } ? other : null;
+            return other;
         }
 
         // An application's data may be in use, and then an earlier point probably refers to its own history.
-        if (!target.IsNew || point != RestorePoint.Newest)
+        if (target.Accounts is not { Accounts.IsEmpty: true } || (target.HasTables ?? point != RestorePoint.Newest))
         {
             return null;
         }
 
-        MetadataName[] uploads = await new MetadataObjects(archive.Store, own, archive.Keys).ListAsync(cancellation);
-        return Array.TrueForAll(uploads, each => now - each.Time < NewClusterAge) ? other : null;
+        // An old cluster may only look new, for example after its tables were dropped by mistake. The oldest objects
+        // come first. Those from before the first write have no real time.
+        ObjectPage page = await archive.Store.ListPageAsync(ObjectName.OfCluster(own), "", cancellation);
+        bool isOld = page
+            .Objects.Select(static each => ObjectName.Parse(each.Name))
+            .Select(static name => (name as LogName)?.Time ?? (name as BasePartName)?.Base.Time)
+            .Any(time => time > DateTimeOffset.UnixEpoch && now - time > NewClusterAge);
+        return isOld ? null : other;
     }
 
     /// <summary>Replays a SQL database to its newest state, and returns the metadata.</summary>

@@ -120,6 +120,32 @@ public sealed class CompleteRestoreTests : IDisposable
         void Configure(ServerOptions options) => (options.Archive, options.SecretFile) = (_archive, Secret);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(48, false)]
+    public async Task Only_a_young_cluster_defaults_to_the_other_history(int hours, bool choosesOther)
+    {
+        (ClusterId own, ClusterId other) = (new(1), new(2));
+        DateTimeOffset written = DateTimeOffset.UnixEpoch.AddYears(50);
+        using var archive = new OpenArchive(new FolderStore(_archive, TimeProvider.System), ArchiveKeys.None, _archive);
+        foreach (ClusterId cluster in (ClusterId[])[own, other])
+        {
+            var name = new LogName(cluster, GraftNode.DefaultGroup, Epoch.First, new(1), new(2), written);
+            await archive.Store.PutAsync($"{name}", new byte[1], Token);
+        }
+
+        var empty = new RestoreTarget(own, new NodeVitals(), AccountList.Empty, HasSecret: false, HasTables: false);
+        ClusterId? chosen = await ArchivedMetadata.FindPredecessorAsync(
+            archive,
+            empty,
+            RestorePoint.Newest,
+            written.AddHours(hours),
+            Token
+        );
+
+        Assert.Equal(choosesOther, chosen == other);
+    }
+
     [Fact]
     public async Task Data_that_exceeds_a_disk_is_refused()
     {
