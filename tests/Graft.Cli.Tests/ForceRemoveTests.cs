@@ -1,3 +1,5 @@
+using Graft.Archive;
+using Graft.Consensus;
 using Graft.Programs;
 using Graft.Storage;
 using Graft.Tests;
@@ -72,6 +74,73 @@ public sealed class ForceRemoveTests : IDisposable
 
         Assert.Contains($"group g2: recovered from {plan.Sources[1].Node}", graft.Out, StringComparison.Ordinal);
         Assert.Single(Inspect("a").Concat(Inspect("b")).Select(static state => state.Epoch).Distinct());
+    }
+
+    [Theory]
+    [InlineData(0, 0, true, "covered")]
+    [InlineData(1, 0, true, "ahead")]
+    [InlineData(0, 1, true, "ahead")]
+    [InlineData(1, 1, false, "covered")]
+    public async Task The_archive_is_ahead_if_it_has_a_write_at_a_later_index_or_term(
+        uint entries,
+        uint terms,
+        bool isWrite,
+        string state
+    )
+    {
+        string[] command = [.. Command(CreateSurvivors()), "--archive", PathOf("archive")];
+        await ArchiveAsync(entries, terms, isWrite);
+
+        TestTerminal plan = await new TestTerminal().ExpectAsync(0, [.. command, "--dry-run", "--json"]);
+        TestTerminal done = await new TestTerminal().ExpectAsync(0, command);
+
+        Assert.Contains($"\"{state}\"", plan.Out, StringComparison.Ordinal);
+        Assert.Equal(state == "ahead", done.Out.Contains("the archive has writes", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_archive_directory_that_a_survivor_has_verified_is_checked_without_a_flag()
+    {
+        string[] lost = CreateSurvivors();
+        await ArchiveAsync(entries: 1, terms: 0, isWrite: true);
+        new ArchiveNotesFile(PathOf("b"), "archive-verified", $"0 {PathOf("archive")}").Write(ProgramNode.Pages, []);
+
+        TestTerminal graft = await new TestTerminal().ExpectAsync(0, Command(lost));
+
+        Assert.Contains($"restore {PathOf("archive")} --cluster-id", graft.Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_empty_archive_or_a_missing_key_is_reported_and_does_not_prevent_the_recovery(bool needsKey)
+    {
+        string[] command = [.. Command(CreateSurvivors()), "--archive", PathOf("archive")];
+        Directory.CreateDirectory(PathOf("archive"));
+
+        TestTerminal graft = await new TestTerminal().ExpectAsync(
+            0,
+            needsKey ? [.. command, "--archive-key", PathOf("key")] : command
+        );
+
+        Assert.Contains("the archive couldn't be checked", graft.Out, StringComparison.Ordinal);
+    }
+
+    // Archives one entry of the application's group, at a position relative to the survivor's last entry.
+    private async Task ArchiveAsync(uint entries, uint terms, bool isWrite)
+    {
+        SurvivorState survivor = Inspect("b")[1];
+        var id = new EntryId(new Term(survivor.Last.Term.Value + terms), survivor.Last.Index + entries);
+        byte[] payload = new byte[64];
+        payload[0] = (byte)(isWrite ? WriteForm.Command : WriteForm.Announce);
+        var entry = StoredEntry.Born(id, EntryKind.Command, payload);
+        (LogName name, ReadOnlyMemory<byte> content) = LogObjectWriter.Seal(
+            survivor.Cluster,
+            ArchiveKeys.None,
+            new LogPart(survivor.Group, survivor.Epoch, default, [entry])
+        );
+        using var store = new FolderStore(Directory.CreateDirectory(PathOf("archive")).FullName, TimeProvider.System);
+        await store.PutAsync($"{name}", content, TestContext.Current.CancellationToken);
     }
 
     private string PathOf(string name) => Path.Join(_directory, name);

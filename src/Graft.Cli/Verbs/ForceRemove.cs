@@ -32,12 +32,18 @@ internal static class ForceRemove
             Description =
                 "Continue even if the survivor with the most recent data is known to lack some acknowledged writes",
         };
+        var url = new Option<string?>("--archive")
+        {
+            Description =
+                $"The archive to check for writes that the survivors lack (or {SettingCatalog.Archive.Variable})",
+            HelpName = "url",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
         var verb = new GraftVerb("force-remove", "Recover from quorum loss (run on stopped nodes)")
         {
             Arguments = { lost },
-            Options = { data, loss, dryRun, yes },
+            Options = { data, loss, dryRun, yes, url },
             Examples =
             [
                 "graft member force-remove --data ./n2 --dry-run",
@@ -53,6 +59,8 @@ internal static class ForceRemove
                 "For step-by-step instructions, run graft help recovery.",
             ],
         };
+        var input = new ArchiveInput();
+        input.AddTo(verb, isOfOne: false);
         return verbs.With(verb, async (run, cancellation) =>
         {
             string[] directories = run.Typed.GetValue(data) ?? [];
@@ -66,12 +74,21 @@ internal static class ForceRemove
 
             RecoveryPlan recovery = CatchRefusal(() => ClusterRecovery.Plan(directories.Select(Open)));
             ThrowIfMajority(recovery);
-            string plan = Describe(recovery, directories);
+            RecoveryArchiveCheck? archive = await RecoveryArchiveCheck.RunAsync(
+                run,
+                input,
+                run.Text(url, SettingCatalog.Archive),
+                FindApplication(recovery, directories) ?? recovery.Sources[0],
+                directories,
+                cancellation
+            );
+            string? archiveLines = archive?.Describe(run.Terminal.Name);
+            string plan = Describe(recovery, directories) + archiveLines;
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson
-                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, recovery, directories))
+                        ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, recovery, directories, archive))
                         : $"{plan}nothing was changed; to apply this plan, run:\n  "
                             + $"{Command(run.Terminal.Name, recovery.LostMembers, directories)}\n"
                 );
@@ -89,9 +106,9 @@ internal static class ForceRemove
             RecoveryPlan.Copy voter = recovery.Groups[0].Source;
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
-                    ? JsonText.OfKind("Recovered", json => WriteJson(json, recovery, directories))
+                    ? JsonText.OfKind("Recovered", json => WriteJson(json, recovery, directories, archive))
                     : $"recovered: {voter.State.Node} is the only voter, and will become the leader when "
-                        + $"started\n{DescribeGroups(recovery, directories)}"
+                        + $"started\n{DescribeGroups(recovery, directories)}{archiveLines}"
                         + $"next: start the node in {directories[voter.Disk]} as "
                         + $"before{(directories.Length > 1 ? ", then the other survivors" : "")}\n      a lost node "
                         + "that comes back will be rejected: delete its data, and start it as a new node\n"
@@ -255,14 +272,17 @@ internal static class ForceRemove
         return text.ToString();
     }
 
+    private static SurvivorState? FindApplication(RecoveryPlan recovery, string[] directories) =>
+        recovery.Sources is [_, var pages]
+        && pages.Group == ProgramNode.Pages
+        && directories.Any(static each => Directory.Exists(ProgramNode.PagesIn(each)))
+            ? pages
+            : null;
+
     private static string DescribeGroups(RecoveryPlan recovery, string[] directories)
     {
         List<string> lines = [];
-        if (
-            recovery.Sources is [_, var pages]
-            && pages.Group == ProgramNode.Pages
-            && directories.Any(static each => Directory.Exists(ProgramNode.PagesIn(each)))
-        )
+        if (FindApplication(recovery, directories) is { } pages)
         {
             lines.Add(
                 $"the application's databases are recovered from {pages.Node}: last entry "
@@ -308,7 +328,12 @@ internal static class ForceRemove
             ? []
             : [$"{MemberText.Groups(recovery.LostGroups)} can't be recovered: no survivor has the data"];
 
-    private static void WriteJson(Utf8JsonWriter json, RecoveryPlan recovery, string[] directories)
+    private static void WriteJson(
+        Utf8JsonWriter json,
+        RecoveryPlan recovery,
+        string[] directories,
+        RecoveryArchiveCheck? archive
+    )
     {
         RecoveryPlan.Copy[] survivors = recovery.Groups[0].Ranked;
         json.WriteString("cluster", survivors[0].State.Cluster.ToString());
@@ -341,6 +366,7 @@ internal static class ForceRemove
         }
 
         json.WriteEndArray();
+        archive?.WriteJson(json);
         WriteIds(json, "lostGroups", recovery.LostGroups);
         WriteIds(json, "unregisteredGroups", recovery.UnregisteredGroups);
         WriteIds(json, "lost", recovery.LostMembers);

@@ -1,6 +1,6 @@
 using Graft.Consensus;
 
-namespace Graft.Server;
+namespace Graft.Archive;
 
 /// <summary>A file in the data directory that preserves what this node has learned about a group's archive.</summary>
 /// <param name="directory">The data directory, or null for an in-memory node.</param>
@@ -8,6 +8,25 @@ namespace Graft.Server;
 /// <param name="scope">The first line. A file with another one, such as another archive's, counts as empty.</param>
 internal sealed class ArchiveNotesFile(string? directory, string name, string scope)
 {
+    /// <summary>Returns the archive that one of these stopped nodes has last verified, or null if none has.</summary>
+    internal static string? FindLocation(IEnumerable<string> directories, GroupId group)
+    {
+        try
+        {
+            // The scope of this file is the key's ID, a space and the location.
+            return directories
+                .Select(each => Path.Combine(each, $"archive-verified-{group}"))
+                .Where(File.Exists)
+                .SelectMany(static path => File.ReadLines(path).Take(1))
+                .FirstOrDefault()
+                ?.Split(' ', 2)[^1];
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     internal IReadOnlyList<string> Read(GroupId group)
     {
         try

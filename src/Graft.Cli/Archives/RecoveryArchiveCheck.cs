@@ -1,0 +1,98 @@
+using System.Text.Json;
+using Graft.Archive;
+
+namespace Graft.Cli;
+
+/// <summary>Whether the archive has writes that a recovery from quorum loss would discard.</summary>
+/// <param name="Url">The archive.</param>
+/// <param name="Survivor">The copy of the archived group that the recovery keeps.</param>
+internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
+{
+    private GroupHistory? Newer { get; init; }
+
+    private string? Error { get; init; }
+
+    /// <summary>Reads the archive. An unreadable archive is reported, but must never prevent the recovery.</summary>
+    /// <returns>Null if no archive is configured, and the data directories mention none.</returns>
+    internal static async Task<RecoveryArchiveCheck?> RunAsync(
+        Invocation run,
+        ArchiveInput input,
+        string? configured,
+        SurvivorState survivor,
+        string[] directories,
+        CancellationToken cancellationToken
+    )
+    {
+        if ((configured ?? ArchiveNotesFile.FindLocation(directories, survivor.Group)) is not { } url)
+        {
+            return null;
+        }
+
+        var check = new RecoveryArchiveCheck(url, survivor);
+        if (configured is null && ArchiveUrl.Parse(url, out _) is not FolderUrl)
+        {
+            return check with { Error = $"the node archived to {url}, but its endpoint and credentials are unknown" };
+        }
+
+        // The default outlasts the store's retries, so that the storage's own error is reported.
+        TimeSpan limit = run.EndsAfter > TimeSpan.Zero ? run.EndsAfter : TimeSpan.FromMinutes(1);
+        using var timeout = new CancellationTokenSource(limit, run.Terminal.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        try
+        {
+            using OpenArchive archive = input.Open(run, url);
+            var source = new GroupSource(archive.Store, archive.Keys, survivor.Cluster, survivor.Group);
+            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
+            return check with { Newer = await SurvivorComparison.FindNewerAsync(source, survivor, now, linked.Token) };
+        }
+        catch (ArchiveException exception)
+        {
+            return check with { Error = exception.Message.TrimEnd('.') };
+        }
+        catch (FailureException exception)
+        {
+            return check with { Error = exception.Failure.Facts.FirstOrDefault(exception.Failure.Message) };
+        }
+        catch (OperationCanceledException)
+        {
+            return cancellationToken.IsCancellationRequested
+                ? throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"))
+                : check with
+                {
+                    Error = $"reading it took more than {Durations.Format(limit)} (--timeout)",
+                };
+        }
+    }
+
+    /// <summary>Returns indented lines for the plan and the result.</summary>
+    internal string Describe(string command) =>
+        Newer is { } history
+            ? "  warning: the archive has writes that the survivors lack, up to entry "
+                + $"{Words.Number(history.Known!.Value.Last.Value)}, {RestorePointText.Of(history.Time ?? default)}\n"
+                + "    to get them back, run this after the recovery, before applications write again:\n"
+                + $"    {command} restore {ShellWord.Of(Url)} --cluster-id {Survivor.Cluster} --epoch {history.Epoch}\n"
+        : Error is null ? "  the survivors have all writes that are in the archive\n"
+        : "  warning: the archive couldn't be checked, and may have writes that the survivors lack\n"
+            + $"    {PlainText.Of(Error)}\n"
+            + $"    use the nodes' --archive and --archive-key, and see {command} help recovery\n";
+
+    internal void WriteJson(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("archive");
+        json.WriteString("place", Url);
+        json.WriteString(
+            "state",
+            Newer is not null ? "ahead"
+                : Error is null ? "covered"
+                : "unknown"
+        );
+        json.WriteString("error", Error);
+        if (Newer is { } history)
+        {
+            json.WriteNumber("epoch", history.Epoch.Number);
+            json.WriteNumber("lastIndex", history.Known!.Value.Last.Value);
+        }
+
+        json.WriteEndObject();
+    }
+}
