@@ -12,20 +12,31 @@ public sealed class EmergencyTests
     [Fact]
     public async Task After_quorum_loss_the_survivor_recovers_with_two_new_nodes()
     {
-        await using ThreeMachines machines = await BuildAsync();
+        await using ThreeMachines machines = await BuildAsync(hasArchive: true);
         string[] lines = await ReadAsync("quorum-loss.md");
-        Assert.Equal(13, lines.Length);
+        Assert.Equal(15, lines.Length);
+
+        // The survivor has the first row, but only the archive and the lost nodes have the second.
+        await machines.UntilAsync(1, $"{Rows} -c 10.0.0.2:8080 --consistency stale", says: "7");
+        await machines.TypeAsync(1, "systemctl stop graft");
+        await machines.UntilAsync(0, "graft command \"REPLACE INTO t(rowid, x) VALUES (2, 8)\"");
+        await machines.UntilAsync(0, "graft archive find /backups/graft REPLACE", says: "INTO t");
         await machines.LoseDiskAsync(0);
         await machines.LoseDiskAsync(2);
+        await machines.TypeAsync(1, "systemctl start graft");
 
-        Assert.Contains("NO QUORUM", await machines.TypeAsync(1, lines[0], code: 5), StringComparison.Ordinal);
+        await machines.UntilAsync(1, lines[0], code: 5, says: "NO QUORUM");
         Assert.Contains("in use", await machines.TypeAsync(1, lines[4], code: 6), StringComparison.Ordinal);
         foreach (string line in lines[1..4])
         {
             await machines.TypeAsync(1, line);
         }
 
-        string plan = (await machines.TypeAsync(1, lines[4])).TrimEnd().Split('\n')[^1];
+        string[] printed = (await machines.TypeAsync(1, lines[4])).TrimEnd().Split('\n');
+        string restore = Assert.Single(printed, static line =>
+            line.Contains("graft restore", StringComparison.Ordinal)
+        );
+        string plan = printed[^1];
         string[] lost = [.. plan.Split(' ').Where(static word => word.StartsWith('n') && char.IsAsciiDigit(word[^1]))];
         Assert.Equal(2, lost.Length);
         await machines.TypeAsync(1, lines[5].Replace("n1 n3", lost[0], StringComparison.Ordinal), code: 6);
@@ -37,6 +48,10 @@ public sealed class EmergencyTests
 
         await machines.UntilAsync(1, lines[8]);
         Assert.Equal("X\n7\n", await machines.TypeAsync(1, Rows));
+        Assert.Contains("2 rows", await machines.TypeAsync(1, $"{restore} --dry-run"), StringComparison.Ordinal);
+        Assert.Contains("2 rows", await machines.TypeAsync(1, lines[14]), StringComparison.Ordinal);
+        await machines.TypeAsync(1, lines[13]);
+        Assert.Equal("X\n7\n8\n", await machines.TypeAsync(1, Rows));
         foreach (int machine in (int[])[0, 2])
         {
             foreach (string line in lines[9..12])
@@ -99,12 +114,14 @@ public sealed class EmergencyTests
     private static async Task<string[]> ReadAsync(string page) =>
         [.. (await ThreeMachines.ReadAsync(page)).SelectMany(static block => block.Lines)];
 
-    private static async Task<ThreeMachines> BuildAsync()
+    private static async Task<ThreeMachines> BuildAsync(bool hasArchive = false)
     {
         var machines = new ThreeMachines();
         try
         {
-            await machines.BuildAsync();
+            await machines.BuildAsync(
+                hasArchive ? "mkdir /backups/graft; echo archive: /backups/graft >> /etc/graft/graft.yml" : "true"
+            );
             await machines.TypeAsync(0, "graft command \"CREATE TABLE t(x); INSERT INTO t VALUES (7)\"");
             return machines;
         }

@@ -18,6 +18,7 @@ internal sealed class LongestFirst : ITestCollectionOrderer
         nameof(PageTests),
         nameof(TutorialTests),
         nameof(EmergencyTests),
+        nameof(LostClusterTests),
         nameof(Programs.DatabaseFileTests),
         nameof(SecurityTests),
     ];

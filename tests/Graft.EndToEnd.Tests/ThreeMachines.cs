@@ -20,6 +20,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         set -e
         graft() { eval "$GRAFT_PROGRAM"' "$@"'; }
         chown() { test -e "${@: -1}"; }
+        install() { mkdir -p "${@: -1}"; }
 
         """;
 
@@ -35,10 +36,17 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         {
             Directory.CreateDirectory(PathOn(machine, "/etc/default"));
             Directory.CreateDirectory(PathOn(machine, "/var/lib"));
+            Directory.CreateDirectory(PathOn(machine, "/mnt/safe"));
         }
 
         File.WriteAllText($"{_root}/password", Password);
     }
+
+    /// <summary>Returns a machine's arguments of <c>graft run</c>, for the service named site.</summary>
+    internal Func<int, string[]>? Site { get; init; }
+
+    /// <summary>The timeout of <c>graft</c> commands. A command that finds no quorum takes this long.</summary>
+    internal string CommandTimeout { get; init; } = "15s";
 
     private CancellationToken Bound => _bound.Token;
 
@@ -68,7 +76,8 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         ];
 
     /// <summary>Follows the page from the step that creates the secret, skipping the package installation.</summary>
-    internal async Task BuildAsync()
+    /// <param name="configure">A command that adds to the first machine's settings before they are copied.</param>
+    internal async Task BuildAsync(string configure = "true")
     {
         (string Before, string[] Lines)[] blocks = await ReadAsync("three-machines.md");
         int secret = Array.FindIndex(blocks, static block =>
@@ -97,6 +106,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             if (lines[0].StartsWith("graft init ", StringComparison.Ordinal))
             {
                 File.Delete(PathOn(0, "/etc/graft/ca-key.pem"));
+                await TypeAsync(0, configure);
             }
 
             CopySettings();
@@ -111,6 +121,17 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         Directory.Delete(PathOn(machine, "/var/lib/graft"), recursive: true);
     }
 
+    /// <summary>Kills all nodes, and deletes everything that they have except <c>/mnt/safe</c>.</summary>
+    internal async Task LoseAllAsync()
+    {
+        foreach (int machine in Enumerable.Range(0, Count))
+        {
+            await (_services[machine]?.DisposeAsync() ?? ValueTask.CompletedTask);
+            _services[machine] = null;
+            await TypeAsync(machine, "rm -rf /etc/graft /etc/default/graft /var/lib/graft /var/lib/site /srv/site");
+        }
+    }
+
     /// <summary>Runs a command line on a machine and returns its output.</summary>
     /// <param name="machine">The zero-based machine index.</param>
     /// <param name="line">The command as the page shows it.</param>
@@ -120,7 +141,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         string[] words = line.Split(' ');
         if (words[0] == "systemctl")
         {
-            Assert.Equal("graft", words[^1]);
+            Assert.Equal(Site is null ? "graft" : "site", words[^1]);
             await ServeAsync(machine, words[1]);
             return "";
         }
@@ -164,6 +185,16 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     private async Task<ExampleProcess> StartAsync(int machine)
     {
+        if (Site is not null)
+        {
+            Directory.CreateDirectory(PathOn(machine, "/srv/site"));
+            return ExampleProcess.Start(
+                GraftCommand.Project,
+                ["run", _addresses[machine], .. Site(machine).Select(word => Here(machine, word))],
+                ("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml"))
+            );
+        }
+
         string unit = await File.ReadAllTextAsync(Path.Join(SourceTree.Root, "deploy", "graft.service"), Bound);
         Dictionary<string, string> settings = (await File.ReadAllLinesAsync(PathOn(machine, ServiceSettings), Bound))
             .Select(static line => line.Split('=', 2))
@@ -196,7 +227,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             UseShellExecute = false,
         };
         start.Environment["GRAFT_PROGRAM"] = GraftCommand.InShell;
-        start.Environment["GRAFT_TIMEOUT"] = "15s";
+        start.Environment["GRAFT_TIMEOUT"] = CommandTimeout;
         if (File.Exists(PathOn(machine, "/etc/graft/graft.yml")))
         {
             start.Environment["GRAFT_CONFIG"] = PathOn(machine, "/etc/graft/graft.yml");
@@ -225,8 +256,8 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         }
     }
 
-    // The settings are the same on all machines, except for each machine's root directory.
-    private void CopySettings()
+    /// <summary>Copies the first machine's settings to the others, with each machine's own root directory.</summary>
+    internal void CopySettings()
     {
         foreach (int machine in Enumerable.Range(1, Count - 1))
         {
@@ -247,6 +278,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     {
         string here = OwnPath().Replace(line, match => PathOn(machine, match.Value));
         here = Address().Replace(here, match => _addresses[match.Groups["machine"].Value[0] - '1']);
+        here = here.Replace(" /backups/graft", $" {_root}/archive", StringComparison.Ordinal);
         here = Host().Replace(here, "127.0.0.1");
         return here.Replace(
             "graft user add root admin",
@@ -257,7 +289,11 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     private string PathOn(int machine, string path) => $"{_root}/m{machine + 1}{path}";
 
-    [GeneratedRegex("/(etc|var/lib)/(graft|default)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(
+        "/(etc|var/lib|srv|mnt)/(graft|default|site|safe)",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000
+    )]
     private static partial Regex OwnPath();
 
     [GeneratedRegex(
