@@ -107,9 +107,11 @@ spec:
                   - /bin/sh
                   - -c
                   - |
-                    while :; do
-                      graft status --can-restart "$HOSTNAME" --wait 5s
-                      [ $? = 8 ] && graft status || exit 0
+                    failures=0
+                    until graft status --can-restart "$HOSTNAME" --wait 5s; do
+                      if [ $? = 8 ] && graft status; then failures=0; else failures=$((failures + 1)); fi
+                      # One failure may be only an election.
+                      [ $failures -lt 3 ] || exit 0
                     done
           {{- end }}
           # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
