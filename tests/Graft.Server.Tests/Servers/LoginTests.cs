@@ -3,6 +3,7 @@ using Graft.Client;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -11,7 +12,11 @@ public sealed class LoginTests : IAsyncLifetime
 {
     private const string Ask = "/db/query?level=none&q=SELECT+1";
 
-    private readonly SecuredServer _cluster = new();
+    // On a busy machine, hashing a password can take longer than the handshake's timeout.
+    private readonly SlowClock _clock = new();
+    private readonly SecuredServer _cluster;
+
+    public LoginTests() => _cluster = new SecuredServer { Time = _clock };
 
     private HttpCaller Client => _cluster.First.Client;
 
@@ -132,18 +137,12 @@ public sealed class LoginTests : IAsyncLifetime
                 Credential = credential,
             };
             HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
-                await CallConnection.OpenAsync(
-                    hello,
-                    new SocketNetwork(),
-                    _cluster.First.Server.Address,
-                    TimeProvider.System,
-                    Over
-                )
+                await CallConnection.OpenAsync(hello, new SocketNetwork(), _cluster.First.Server.Address, _clock, Over)
             );
             Assert.Equal(RefusalCode.Unauthorized, refused.Refusal.Code);
         }
 
-        await Assert.ThrowsAsync<HelloRefusedException>(() => SqliteServer.StartAsync(_cluster.First));
+        await Assert.ThrowsAsync<HelloRefusedException>(() => SqliteServer.StartAsync(_cluster.First, time: _clock));
     }
 
     [Fact]
@@ -470,14 +469,20 @@ public sealed class LoginTests : IAsyncLifetime
         );
 
     private GraftClient ClientOf(Credential credential) =>
-        new(new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential });
+        new(
+            new ClientOptions { Seeds = [_cluster.First.Server.Address], Credential = credential },
+            ClientSeams.OfMachine() with
+            {
+                Time = _clock,
+            }
+        );
 
     private ValueTask<CallConnection> OpenAsync(Credential credential) =>
         CallConnection.OpenAsync(
             new CallConnectionOptions { Credential = credential },
             new SocketNetwork(),
             _cluster.First.Server.Address,
-            TimeProvider.System,
+            _clock,
             Over
         );
 

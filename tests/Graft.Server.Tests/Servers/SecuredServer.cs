@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Graft.Network;
 using Graft.Sqlite;
+using Graft.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Server.Tests;
@@ -29,6 +30,9 @@ public sealed class SecuredServer : IAsyncLifetime
 
     internal KeptLog Log { get; init; } = new() { Least = LogLevel.Warning };
 
+    /// <summary>The nodes' clock, which is slow unless a node starts or stops. Null for the real clock.</summary>
+    internal SlowClock? Time { get; init; }
+
     public async ValueTask InitializeAsync()
     {
         await File.WriteAllTextAsync(
@@ -41,6 +45,7 @@ public sealed class SecuredServer : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        Time?.SetSlow(false);
         foreach (SqliteServer server in Enumerable.Reverse(_servers))
         {
             await server.DisposeAsync();
@@ -51,7 +56,8 @@ public sealed class SecuredServer : IAsyncLifetime
 
     internal async Task<SqliteServer> AddServerAsync()
     {
-        SqliteServer server = await SqliteServer.StartAsync(_servers.FirstOrDefault(), configure: options =>
+        Time?.SetSlow(false);
+        SqliteServer server = await SqliteServer.StartAsync(_servers.FirstOrDefault(), time: Time, configure: options =>
         {
             (options.SecretFile, options.LoggerFactory) = (SecretFile, Log);
             TestServer.BeCalm(options);
@@ -60,6 +66,7 @@ public sealed class SecuredServer : IAsyncLifetime
             options.ConfigureNode += static node => node.TrailingEntries = 1;
         });
         _servers.Add(server);
+        Time?.SetSlow(true);
         return server;
     }
 

@@ -24,10 +24,12 @@ internal sealed class SqliteServer : IAsyncDisposable
     /// <param name="join">The server to join, or null to bootstrap.</param>
     /// <param name="directory">A data directory that is kept after disposal, or null for a temporary one.</param>
     /// <param name="configure">Sets further options.</param>
+    /// <param name="time">The node's clock, or null for the real one.</param>
     internal static async Task<SqliteServer> StartAsync(
         SqliteServer? join = null,
         string? directory = null,
-        Action<ServerOptions>? configure = null
+        Action<ServerOptions>? configure = null,
+        TimeProvider? time = null
     )
     {
         bool isAlone = join is null;
@@ -54,7 +56,11 @@ internal sealed class SqliteServer : IAsyncDisposable
 
         configure?.Invoke(options);
         return new SqliteServer(
-            await GraftServer.StartAsync(options, TestContext.Current.CancellationToken),
+            await GraftServer.StartAsync(
+                options,
+                new ServerParts { Time = time },
+                TestContext.Current.CancellationToken
+            ),
             data,
             directory is null
         );
