@@ -17,7 +17,7 @@ internal sealed class DiskNodes(WorldContext world, string root) : IAsyncDisposa
     private readonly List<GraftNode> _nodes = [];
     private readonly List<PageStateMachine> _machines = [];
 
-    internal GraftNode Leader => _nodes.Single(static node => node.Group().IsLeader);
+    internal GraftNode Leader => _nodes.Single(static node => node.Group().IsElected);
 
     public async ValueTask DisposeAsync()
     {

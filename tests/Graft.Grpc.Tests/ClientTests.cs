@@ -19,7 +19,7 @@ public sealed class ClientTests : IAsyncDisposable
         const int Writers = 8;
         const int Writes = 60;
         await StartThreeAsync();
-        GrpcNode leader = _nodes.Single(static node => node.Node.Group().IsLeader);
+        GrpcNode leader = _nodes.Single(static node => node.Node.Group().IsElected);
         var half = new TaskCompletionSource();
         int written = 0;
         using GraftGrpcClient client = Client([leader, .. _nodes.Except([leader])]);

@@ -9,7 +9,7 @@ public sealed class LeaderApiTests
     {
         await using TestServer a = await TestServer.StartAsync(TestServer.BeCalm);
         await using TestServer b = await TestServer.StartAsync(TestServer.BeCalm, a);
-        (TestServer leader, TestServer other) = a.Server.Node.Group().IsLeader ? (a, b) : (b, a);
+        (TestServer leader, TestServer other) = a.Server.Node.Group().IsElected ? (a, b) : (b, a);
         string id = other.Server.Node.Id.ToString();
 
         foreach (string body in (string[])["", $$"""{"to":"{{id}}"}"""])
@@ -22,7 +22,7 @@ public sealed class LeaderApiTests
             Assert.Equal(JsonValueKind.Null, plan.GetProperty("why_not").ValueKind);
         }
 
-        Assert.True(leader.Server.Node.Group().IsLeader);
+        Assert.True(leader.Server.Node.Group().IsElected);
         Assert.Equal($$"""200 {"leader":"{{id}}"}""", await other.Client.PostAsync("/api/v1/leader", ""));
         Assert.Equal(other.Server.Node.Id, (await other.Server.Node.Group().StatusAsync()).Leader);
     }

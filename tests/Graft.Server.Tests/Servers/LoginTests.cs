@@ -175,7 +175,7 @@ public sealed class LoginTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         SqliteServer follower = await _cluster.AddServerAsync();
-        Assert.False(follower.Server.Node.Group().IsLeader);
+        Assert.False(follower.Server.Node.Group().IsElected);
 
         Assert.Equal(
             401,

@@ -62,7 +62,7 @@ public sealed class SharedPortTests
     {
         await using TestServer a = await StartAsync();
         await using TestServer b = await StartAsync(a);
-        (TestServer leader, TestServer follower) = a.Server.Node.Group().IsLeader ? (a, b) : (b, a);
+        (TestServer leader, TestServer follower) = a.Server.Node.Group().IsElected ? (a, b) : (b, a);
 
         foreach (
             (HttpMethod method, string path, string? body) in new[]
@@ -106,7 +106,7 @@ public sealed class SharedPortTests
     {
         await using TestServer a = await StartAsync();
         await using TestServer b = await StartAsync(a);
-        TestServer follower = a.Server.Node.Group().IsLeader ? b : a;
+        TestServer follower = a.Server.Node.Group().IsElected ? b : a;
 
         string answer = await follower.Client.PostAsync("/leader?wait", $$"""{"id":"{{follower.Server.Node.Id}}"}""");
 
@@ -124,7 +124,7 @@ public sealed class SharedPortTests
         TestServer a = await StartAsync();
         TestServer b = await StartAsync(a);
         await a.Client.PostAsync("/db/execute", """["INSERT a"]""");
-        (TestServer stays, TestServer goes) = a.Server.Node.Group().IsLeader ? (b, a) : (a, b);
+        (TestServer stays, TestServer goes) = a.Server.Node.Group().IsElected ? (b, a) : (a, b);
 
         // Stop the node abruptly: in a graceful shutdown the leader would transfer leadership.
         await goes.Server.Node.DisposeAsync();

@@ -859,7 +859,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
         await using SqliteServer b = await SqliteServer.StartAsync(first);
-        SqliteServer follower = first.Server.Node.Group().IsLeader ? b : first;
+        SqliteServer follower = first.Server.Node.Group().IsElected ? b : first;
         await follower.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
         Dictionary<int, string> outcomes = [];
         for (int i = 0; i < 60; i++)

@@ -45,7 +45,7 @@ internal sealed class DiskCluster : IDisposable
     internal Dictionary<string, long> Counts { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The leader, or any node if there is none.</summary>
-    internal DiskNode Leader => Nodes.Find(static node => node.Database?.Group.IsLeader == true) ?? DrawNode();
+    internal DiskNode Leader => Nodes.Find(static node => node.Database?.Group.IsElected == true) ?? DrawNode();
 
     public void Dispose()
     {
