@@ -38,9 +38,6 @@ internal sealed class Subject(
     /// <summary>Commands that are executed before any fault is injected.</summary>
     internal IReadOnlyList<ReadOnlyMemory<byte>> Opening { get; init; } = [];
 
-    /// <summary>Whether a healthy cluster may reject a command instead of committing it.</summary>
-    internal Func<ReadOnlyMemory<byte>, bool> MayBeRejected { get; init; } = static _ => false;
-
     /// <summary>Formats a command or query for display.</summary>
     internal Func<ReadOnlyMemory<byte>, string> ShowAsked { get; init; } = Text;
 

@@ -16,4 +16,7 @@ internal sealed record SubjectPages(
 {
     /// <summary>Returns whether the result of a transaction's commit is a conflict.</summary>
     internal Func<ReadOnlyMemory<byte>, bool> IsConflict { get; init; } = static _ => false;
+
+    /// <summary>Whether a command is the switch, which even a healthy cluster may reject.</summary>
+    internal Func<ReadOnlyMemory<byte>, bool> IsSwitch { get; init; } = static _ => false;
 }

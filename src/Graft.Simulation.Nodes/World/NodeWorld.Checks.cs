@@ -106,7 +106,7 @@ public sealed partial class NodeWorld
         ReadOnlyMemory<byte> Acceptable(string name)
         {
             ReadOnlyMemory<byte> command = Fill(name, _acts);
-            return _settings.Subject?.MayBeRejected(Subject.CommandIn(command)) == true ? Acceptable(name) : command;
+            return _settings.Subject?.Pages?.IsSwitch(Subject.CommandIn(command)) == true ? Acceptable(name) : command;
         }
     }
 

@@ -76,7 +76,6 @@ internal static class SqliteSubject
             Pages = effects == EffectsStart.Never ? null : DescribePages(effects),
             Converse = converse,
             Validate = judge,
-            MayBeRejected = static command => SqlExecutors.IsSwitch(command),
             CompareEvery = 8,
             DrawRot = DrawRot,
             BearsDiskErrors = true,
@@ -120,6 +119,8 @@ internal static class SqliteSubject
             start == EffectsStart.AtCreation ? "effects from the first entry" : "switch to effects under load"
         )
         {
+            IsSwitch = SqlExecutors.IsSwitch,
+
             // The age limit has the same code, but a jump of the wall clock exceeds it without any concurrent write.
             IsConflict = static answer =>
                 SqlAnswerCodec.FindFailure(answer) is { Code: ResultCode.BusySnapshot } failure
