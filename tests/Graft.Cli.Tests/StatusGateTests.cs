@@ -19,7 +19,7 @@ public sealed class StatusGateTests
             await _cluster.StopAsync("c");
             Assert.Matches("writes would stop", await RunAsync(8, "--can-restart b:4001 --wait 3s"));
             Assert.Matches("\"canRestart\":false.*\"id\":\"down\"", await RunAsync(8, "--can-restart --json"));
-            await RunAsync(0, "--can-restart c:4001");
+            Assert.Matches("the cluster can spare c:4001, but", await RunAsync(8, "--can-restart c:4001"));
 
             Task<string> gate = RunAsync(0, "--can-restart b:4001 --wait 5m");
             await Task.Delay(TimeSpan.FromSeconds(5), _cluster.World.Time, Token);

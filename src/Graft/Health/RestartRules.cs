@@ -68,10 +68,16 @@ internal static class RestartRules
             );
         }
 
-        return member.Vitals?.IsSingleCopy == true
-                ? Spare.Failing($"{member.Name} has the only copy of the latest writes")
-            : member.Vitals is null
-                ? Spare.Warning($"the cluster can spare {member.Name}, but that node's files can't be checked")
+        if (member.Vitals is null)
+        {
+            string reason = $"the cluster can spare {member.Name}, but that node's files can't be checked";
+            return member is { IsUp: true, IsOutOfReach: true }
+                ? Spare.Warning(reason)
+                : Spare.Unknown(reason, "if the node is down, start it, and read its log if it exits again");
+        }
+
+        return member.Vitals.IsSingleCopy
+            ? Spare.Failing($"{member.Name} has the only copy of the latest writes")
             : Spare.Ok($"the cluster can spare {member.Name}");
     }
 
