@@ -55,7 +55,11 @@ internal sealed class DelayedDeletions(TimeProvider time, Action<TreePath> relea
     /// <summary>Ends the delay of one path, and returns whether there was one.</summary>
     internal bool Cancel(TreePath path)
     {
-        _suspected.Remove(path);
+        if (_suspected.Remove(path))
+        {
+            release(path);
+        }
+
         Independent.Remove(path);
         if (!_delayed.Remove(path))
         {

@@ -27,6 +27,7 @@ public sealed class FileWorldTests
     [InlineData(17)]
     [InlineData(26)]
     [InlineData(76)]
+    [InlineData(205)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]
