@@ -124,6 +124,8 @@ spec:
                     done
           # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
+            # A hung node never passes the restart check, so don't wait for the hook.
+            terminationGracePeriodSeconds: 30
             httpGet:
               path: /livez
               port: graft

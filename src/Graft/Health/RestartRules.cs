@@ -76,7 +76,7 @@ internal static class RestartRules
                 : Spare.Unknown(reason, "if the node is down, start it, and read its log if it exits again");
         }
 
-        return member.Vitals.IsSingleCopy
+        return member.Vitals.IsSingleCopy == true
             ? Spare.Failing($"{member.Name} has the only copy of the latest writes")
             : Spare.Ok($"the cluster can spare {member.Name}");
     }
