@@ -23,9 +23,10 @@ internal sealed record RestoreTarget(
 
     /// <summary>
     /// Whether the cluster isn't in use yet. An application creates data as soon as it starts, so under
-    /// <c>graft run</c> only the accounts count.
+    /// <c>graft run</c> only the accounts count. False for a client that can't read the accounts, because only an
+    /// administrator may change the settings and webhooks.
     /// </summary>
-    internal bool IsNew => HasTables is { } hasTables ? !hasTables : Accounts is { Accounts.IsEmpty: true };
+    internal bool IsNew => Accounts is { } list && (HasTables is { } hasTables ? !hasTables : list.Accounts.IsEmpty);
 
     /// <summary>
     /// Returns the name of the user that exists while accounts are being restored. Without it, a repeated restore

@@ -87,6 +87,23 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_user_without_the_admin_permission_restores_only_the_data()
+    {
+        await LoseClusterAsync();
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync(server, "user", "add", "loader", "read", "write", "--no-password");
+        string token = _scratch.PathOf("loader");
+        await File.WriteAllTextAsync(token, await RunAsync(server, "token", "create", "loader"), Token);
+        await server.Node.Group().WaitAsync(cancellation: Token);
+
+        await new TestTerminal().ExpectAsync(0, "restore", _archive, "-c", $"{server.Address}", "--token-file", token);
+
+        await QueryAsync(server, "loader", 0);
+        Assert.Null(server.Database.Machine.ChangeRetention);
+        Assert.Empty(server.Database.Machine.Webhooks.Current);
+    }
+
+    [Fact]
     public async Task An_application_gets_its_accounts_back()
     {
         await using (ApplicationServer lost = await ApplicationServer.StartAsync(Configure, "shop.db"))
