@@ -42,9 +42,11 @@ internal static class TrackedDescriptors
             }
         }
 
+        // posix_spawn rejects descriptors from the soft limit up (__spawn_valid_fd in glibc).
+        ulong limit = ReadSoftLimit(process);
         foreach ((int first, int count) in Ranges)
         {
-            bool isUsable = WatchedDescriptors.IsUsable(process, first, count);
+            bool isUsable = (ulong)(first + count) <= limit && WatchedDescriptors.IsUsable(process, first, count);
             for (int probe = 0; isUsable && probe < Probes; probe++)
             {
                 descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
@@ -56,5 +58,13 @@ internal static class TrackedDescriptors
         }
 
         return false;
+    }
+
+    // A limit that can't be read can't be raised either, so the kernel enforces it.
+    private static unsafe ulong ReadSoftLimit(int process)
+    {
+        const int OpenFiles = 7;
+        ulong* limits = stackalloc ulong[2];
+        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class RunningCalls(ThreadStops stops)
     internal void OnCall(in Notification call)
     {
         RemoveStopped();
-        _calls.Remove(call.Process);
+        Remove(call.Process);
         _current = (call.Process, call.Number);
     }
 
@@ -38,6 +38,8 @@ internal sealed class RunningCalls(ThreadStops stops)
             _pruneAt = (2 * _calls.Count) + 64;
         }
 
+        Remove(_current.Thread);
+        file?.OnCallBegun();
         file?.Ranges.Add(range);
         _calls[_current.Thread] = new Call(_current.Number, ++Begun, Environment.TickCount64, file, range, advance);
     }
@@ -100,13 +102,20 @@ internal sealed class RunningCalls(ThreadStops stops)
     }
 
     private bool TryRemove(int thread, in Call call) =>
-        !ProcessFolder.MayBeInCall(thread, call.Number) && _calls.Remove(thread);
+        !ProcessFolder.MayBeInCall(thread, call.Number) && Remove(thread);
+
+    private bool Remove(int thread)
+    {
+        bool isRemoved = _calls.Remove(thread, out Call call);
+        call.File?.OnCallEnded();
+        return isRemoved;
+    }
 
     private void RemoveStopped()
     {
         while (stops.Stopped.TryDequeue(out int thread))
         {
-            _calls.Remove(thread);
+            Remove(thread);
         }
     }
 

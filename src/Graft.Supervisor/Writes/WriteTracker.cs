@@ -275,6 +275,7 @@ internal sealed class WriteTracker
                 break;
             case SystemCall.Map when (call.Argument2 & Writable) != 0:
                 _mapped.OnMap(call.Process, descriptor, status, file);
+                _running.Begin(file);
                 break;
             case SystemCall.Flush or SystemCall.FlushData when file.IsMapped:
                 file.Ranges.Add(ByteRange.StartingAt(0));

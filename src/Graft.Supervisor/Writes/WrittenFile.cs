@@ -3,7 +3,16 @@ namespace Graft.Supervisor;
 /// <summary>The changes to one ordinary file since the node last took its ranges.</summary>
 internal sealed class WrittenFile
 {
+    private int _runningCalls;
+    private long _endedNs;
+
+    /// <summary>The current time, in nanoseconds since the Unix epoch.</summary>
+    internal static long NowNs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
+
     internal RangeSet Ranges { get; } = new();
+
+    /// <summary>The ranges of the calls that may have been running when the ranges were last taken.</summary>
+    internal List<ByteRange> Unfinished { get; set; } = [];
 
     /// <summary>Whether a process may overwrite data without the supervisor seeing the call.</summary>
     internal bool IsUntracked { get; set; }
@@ -27,8 +36,15 @@ internal sealed class WrittenFile
     internal long TakenLength { get; set; }
 
     /// <summary>Marks the file as untracked if the intercepted calls don't explain its status.</summary>
-    internal void Check(long length, long changedNs) =>
-        IsUntracked |= length < TakenLength || (Ranges.IsEmpty && !HasAppender && !IsMapped && changedNs > TakenNs);
+    internal void Check(long length, long changedNs)
+    {
+        bool isNewer = Unfinished.Count == 0 ? changedNs > TakenNs : _runningCalls == 0 && changedNs > _endedNs;
+        IsUntracked |= length < TakenLength || (Ranges.IsEmpty && !HasAppender && Mapper == 0 && isNewer);
+    }
+
+    internal void OnCallBegun() => _runningCalls++;
+
+    internal void OnCallEnded() => (_runningCalls, _endedNs) = (_runningCalls - 1, NowNs);
 
     /// <summary>Records a call that changes the size, or moves the data after an offset.</summary>
     internal void Resize(long offset)

@@ -16,11 +16,9 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
     private const int SearchPauseFactor = 20;
 
     private readonly Dictionary<FileIdentity, WrittenFile> _files = [];
-    private readonly long _startedNs = NowNs;
+    private readonly long _startedNs = WrittenFile.NowNs;
     private bool _hasEvicted;
     private long _nextSearch;
-
-    private static long NowNs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
 
     internal WrittenFile? Find(FileIdentity file) => _files.GetValueOrDefault(file);
 
@@ -52,20 +50,17 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
         WrittenFile file = Find(identity) ?? Add(identity, request.ChangedNs);
         file.Check(request.Length, request.ChangedNs);
         bool isKnown = !file.IsUntracked;
-        if (file is { Mapper: not 0, Ranges.IsEmpty: true } && !SharedMapping.CanWrite(file.Mapper, request.Inode))
+        if (file.Mapper != 0 && !SharedMapping.CanWrite(file.Mapper, request.Inode))
         {
-            // The application has closed the file, possibly without syncing the mapping.
-            (isKnown, file.Mapper) = (false, 0);
+            // The mapping may be gone without a sync. The search finds out whether another thread still has one.
+            file.Ranges.Add(ByteRange.StartingAt(0));
+            (file.IsUntracked, file.Mapper) = (true, 0);
         }
 
+        file.Unfinished.ForEach(file.Ranges.Add);
         ByteRange[] ranges = file.Ranges.Take();
-        bool mayGainWriter = false;
-        foreach (ByteRange unfinished in running.ListRanges(file))
-        {
-            file.Ranges.Add(unfinished);
-            mayGainWriter |= unfinished.Length == 0;
-        }
-
+        file.Unfinished = running.ListRanges(file);
+        bool mayGainWriter = file.Unfinished.RemoveAll(static range => range.Length == 0) > 0;
         if (file.IsUntracked && !mayGainWriter && Stopwatch.GetTimestamp() >= _nextSearch)
         {
             SearchWriters(identity, file);
@@ -74,9 +69,9 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
         // The request's size may be from before a truncation.
         file.TakenLength =
             file.TakenLength >= 0 ? request.Length
-            : file.Ranges.IsEmpty ? 0
+            : file.Unfinished.Count == 0 ? 0
             : -1;
-        file.TakenNs = NowNs;
+        file.TakenNs = WrittenFile.NowNs;
         return isKnown ? ranges : null;
     }
 

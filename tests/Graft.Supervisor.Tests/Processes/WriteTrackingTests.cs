@@ -106,6 +106,41 @@ public sealed class WriteTrackingTests : IDisposable
     }
 
     [Fact]
+    public void A_removed_mapping_hides_neither_its_own_writes_nor_later_ones_from_outside()
+    {
+        Run("f = os.open('data/old', os.O_RDWR); libc.mmap.restype = P = ctypes.c_void_p; L = ctypes.c_long");
+        Run("m = libc.mmap(None, L(65536), 3, 1, f, L(0)); os.pwrite(f, b'x', 5); ctypes.memset(m + 4096, 1, 10)");
+
+        Assert.Equal("0-", Written("libc.munmap(P(m), L(65536)); os.close(f)"));
+
+        OverwriteFromOutside();
+        Assert.Equal("unknown", Written("pass"));
+    }
+
+    [Fact]
+    public void A_call_that_overlapped_a_request_does_not_hide_a_later_write_from_outside()
+    {
+        Run("f = os.open('data/old', os.O_WRONLY); r, w = os.pipe()");
+        Run("start(lambda: (os.splice(r, f, 2, offset_dst=30), libc.fsync(-1)))");
+        _node.WaitFor(() => Written("pass") == "30-32");
+        Assert.Equal("30-32", Written("pass"));
+        Run("os.write(w, b'ab'); worker.join()");
+
+        OverwriteFromOutside();
+
+        Assert.Equal("unknown", Written("pass"));
+    }
+
+    [Fact]
+    public void Descriptors_stay_below_the_soft_limit_for_open_files()
+    {
+        Run("import resource; N = resource.RLIMIT_NOFILE; resource.setrlimit(N, (1024, resource.getrlimit(N)[1]))");
+        Run("many = [os.open(f'data/{n}', os.O_WRONLY | os.O_CREAT) for n in range(140)]");
+
+        Run("assert 640 <= max(many) < 1024, many");
+    }
+
+    [Fact]
     public void Tracked_descriptors_behave_like_ordinary_ones()
     {
         Run("os.umask(0o027); f = os.open('data/a', os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o444)");
@@ -180,6 +215,17 @@ public sealed class WriteTrackingTests : IDisposable
     private string PathOf(string name) => Path.Join(_folder.Folder, "data", name);
 
     private long Size(string name) => new FileInfo(PathOf(name)) is { Exists: true } file ? file.Length : 0;
+
+    // File timestamps come from a coarse clock, so the first write may not appear to be newer.
+    private void OverwriteFromOutside()
+    {
+        long before = WrittenFile.NowNs;
+        _node.WaitFor(() =>
+        {
+            File.WriteAllBytes(PathOf("old"), new byte[200_000]);
+            return DatabasePath.Examine(System.Text.Encoding.UTF8.GetBytes(PathOf("old"))).ChangedNs > before;
+        });
+    }
 
     private void Run(string line) => Assert.Equal("ok", _node.Ask(line));
 
