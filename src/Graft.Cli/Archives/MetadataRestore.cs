@@ -18,7 +18,7 @@ internal sealed class MetadataRestore
     private const string Webhooks = "webhooks";
     private const string NoneArchived = "the archived cluster had none";
 
-    private readonly List<byte[]> _settings = [];
+    private readonly List<(string Text, byte[] Command)> _settings = [];
     private readonly List<Webhook> _webhooks = [];
     private (AccountList List, string Marker)? _accounts;
 
@@ -65,15 +65,42 @@ internal sealed class MetadataRestore
         return plan;
     }
 
+    /// <summary>Restores the metadata before and after the load of the data, and returns the load's result.</summary>
+    internal async Task<T> ApplyAsync<T>(Connection connection, Func<Task<T>> load, CancellationToken cancellation)
+    {
+        List<string> changes = [];
+        T result;
+        try
+        {
+            await BeforeDataAsync(connection, changes, cancellation);
+            result = await load();
+        }
+        catch (FailureException failed) when (changes.Count > 0)
+        {
+            Failure failure = failed.Failure;
+            if (failure.Outcome == Outcome.NotApplied)
+            {
+                failure = failure with { Outcome = Outcome.None, Facts = failure.Facts.Add("no data was replaced") };
+            }
+
+            string fact = $"already applied: {string.Join(", ", changes)}";
+            throw new FailureException(failure with { Facts = failure.Facts.Add(fact) });
+        }
+
+        await AfterDataAsync(connection, cancellation);
+        return result;
+    }
+
     /// <summary>
     /// Restores the settings and webhooks. Row changes must be on before the load, so that the load records the reset
     /// with which the webhooks resume.
     /// </summary>
-    internal async Task BeforeDataAsync(Connection connection, CancellationToken cancellation)
+    private async Task BeforeDataAsync(Connection connection, List<string> changes, CancellationToken cancellation)
     {
-        foreach (byte[] command in _settings)
+        foreach ((string text, byte[] command) in _settings)
         {
             await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
+            changes.Add(text);
         }
 
         foreach (Webhook webhook in _webhooks)
@@ -82,6 +109,7 @@ internal sealed class MetadataRestore
             {
                 byte[] command = WebhookCodec.Encode(new WebhookChange.Put(webhook));
                 await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
+                changes.Add($"webhook {webhook.Name}");
             }
             catch (FailureException refused) when (refused.Failure.Message == WebhookStore.Exists(webhook.Name))
             {
@@ -91,7 +119,7 @@ internal sealed class MetadataRestore
     }
 
     /// <summary>Restores the accounts. They come last, so that no application connects to an empty database.</summary>
-    internal async Task AfterDataAsync(Connection connection, CancellationToken cancellation)
+    private async Task AfterDataAsync(Connection connection, CancellationToken cancellation)
     {
         if (_accounts is not var (archived, marker))
         {
@@ -204,7 +232,7 @@ internal sealed class MetadataRestore
             else if (isNew && setting.Current == setting.Default)
             {
                 restored.Add(text);
-                _settings.Add(setting.Command);
+                _settings.Add((text, setting.Command));
             }
             else
             {

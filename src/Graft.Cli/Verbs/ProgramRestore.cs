@@ -86,9 +86,11 @@ internal sealed class ProgramRestore(
             undo = $"to undo: {run.Terminal.Name} restore {ShellWord.Of(path)}{flag}\n";
         }
 
-        await source.Metadata.BeforeDataAsync(connection, cancellationToken);
-        ulong index = await UploadAsync(run, target, source, cancellationToken);
-        await source.Metadata.AfterDataAsync(connection, cancellationToken);
+        ulong index = await source.Metadata.ApplyAsync(
+            connection,
+            () => UploadAsync(run, target, source, cancellationToken),
+            cancellationToken
+        );
         await run.Terminal.Out.WriteAsync(
             run.IsJson
                 ? Json("ApplicationRestored", given, source, replaced, safety, space: null, index)

@@ -196,12 +196,9 @@ internal static class RestoreVerb
                 run.Inform($"safety copy: {backup.Database.Path}  {backup.Database.Summary}");
             }
 
-            await metadata.BeforeDataAsync(connection, cancellation);
-            (ulong at, string? warning) = await DatabaseUpload.LoadAsync(
-                run,
+            (ulong at, string? warning) = await metadata.ApplyAsync(
                 connection,
-                source.Path,
-                "the database",
+                () => DatabaseUpload.LoadAsync(run, connection, source.Path, "the database", cancellation),
                 cancellation
             );
             if (warning is not null)
@@ -209,7 +206,6 @@ internal static class RestoreVerb
                 await run.Terminal.Error.WriteLineAsync($"warning: {PlainText.Of(warning)}");
             }
 
-            await metadata.AfterDataAsync(connection, cancellation);
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? Json("Restored", given, source, isUnreadable ? null : tables, safety, report, null, at, warning)

@@ -167,9 +167,7 @@ public sealed class CompleteRestoreTests : IDisposable
     public async Task Data_that_exceeds_a_disk_is_refused()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
-        (Terminal terminal, var globals) = (new TestTerminal().Terminal, new Globals());
-        string[] typed = ["restore", "x.db", "-c", server.Peer, "--timeout", "4m"];
-        var run = new Invocation(GraftTree.Build(globals, terminal).Parse(typed), globals, terminal);
+        Invocation run = NewRun(new TestTerminal(), "-c", server.Peer);
         await using var connection = new Connection(run);
 
         FailureException refused = await Assert.ThrowsAsync<FailureException>(() =>
@@ -177,6 +175,41 @@ public sealed class CompleteRestoreTests : IDisposable
         );
 
         Assert.StartsWith("not enough disk space", refused.Failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_rejected_load_reports_the_settings_that_were_changed()
+    {
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync(server, "configuration", "set", "write-lock=9s");
+        var archived = new ClusterMetadata(AccountList.Empty);
+
+        Failure unchanged = await FailLoadAsync(server, archived);
+        Failure changed = await FailLoadAsync(server, archived with { DropTableCascade = true });
+
+        Assert.Equal((Outcome.NotApplied, Outcome.None), (unchanged.Outcome, changed.Outcome));
+        Assert.Equal("already applied: drop-table-cascade=on", changed.Facts[^1]);
+    }
+
+    private static Invocation NewRun(TestTerminal output, params string[] flags)
+    {
+        (Terminal terminal, var globals) = (output.Terminal, new Globals());
+        string[] typed = ["restore", "x.db", "--timeout", "4m", .. flags];
+        return new Invocation(GraftTree.Build(globals, terminal).Parse(typed), globals, terminal);
+    }
+
+    /// <summary>Runs a restore into a new cluster up to the load, which fails.</summary>
+    private async Task<Failure> FailLoadAsync(GraftServer server, ClusterMetadata archived)
+    {
+        Invocation run = NewRun(new TestTerminal(), "-c", $"{server.Address}", "--secret-file", Secret);
+        await using var connection = new Connection(run);
+        RestoreTarget target = await RestoreTarget.QueryAsync(run, connection, false, false, Token);
+        var plan = MetadataRestore.Plan(archived, _lost, target, AccountSource.Newest);
+        var rejection = new FailureException(DatabaseUpload.Refused("the database", "the disk is full"));
+        FailureException failed = await Assert.ThrowsAsync<FailureException>(() =>
+            plan.ApplyAsync(connection, () => Task.FromException<int>(rejection), Token)
+        );
+        return failed.Failure;
     }
 
     private string[] ListHistory() =>
