@@ -90,6 +90,7 @@ internal sealed class ArchiveInput
     /// <param name="archive">The archive.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="running">The cluster to read unless the user specified one; null for the only one.</param>
+    /// <param name="target">The cluster that a restore writes to, which an error identifies.</param>
     /// <exception cref="FailureException">
     /// No cluster matches, or the archive has several and none was specified.
     /// </exception>
@@ -97,12 +98,15 @@ internal sealed class ArchiveInput
         Invocation run,
         OpenArchive archive,
         CancellationToken cancellation,
-        ClusterId? running = null
+        ClusterId? running = null,
+        ClusterId? target = null
     )
     {
         IReadOnlyList<ClusterId> clusters = await archive.ListAsync(cancellation);
         string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
         ClusterId[] matches = [.. clusters.Where(id => typed is null || IsNamed(id, typed))];
+        IEnumerable<string> names = clusters.Select(id => id == target ? $"{id} (the restore's target)" : $"{id}");
+        string suggestion = clusters.Count == 1 ? $"{clusters[0]}" : "ID";
         return matches is [var only]
             ? await FindGroupAsync(archive, only, cancellation)
             : throw new FailureException(
@@ -113,8 +117,8 @@ internal sealed class ArchiveInput
                         : "the archive contains data from more than one cluster"
                 )
                 {
-                    Facts = [$"clusters in the archive: {string.Join(", ", clusters)}"],
-                    Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {clusters[0]}"],
+                    Facts = [$"clusters in the archive: {string.Join(", ", names)}"],
+                    Hints = [$"graft archive {ShellWord.Of(archive.Url)}", $"add --cluster-id {suggestion}"],
                 }
             );
     }

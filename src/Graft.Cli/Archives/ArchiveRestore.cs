@@ -254,6 +254,14 @@ internal sealed class ArchiveRestore
     {
         (GroupSource source, AccountSource choice) = (restored.Source, ReadAccountSource(run) ?? AccountSource.Newest);
         bool restoresAccounts = target.WhyNoAccounts(source.Cluster, choice) is null;
+        if (!restoresAccounts && target.Accounts is { } present && RestoreTarget.MarkersIn(present) is [var marker, ..])
+        {
+            await run.Terminal.Error.WriteLineAsync(
+                $"warning: an interrupted restore left the user {PlainText.Of(marker)}. Accounts may be missing, and "
+                    + "this restore doesn't add them"
+            );
+        }
+
         if (source.Cluster == target.Cluster && !restoresAccounts)
         {
             return MetadataRestore.Nothing("the cluster keeps its own");

@@ -46,6 +46,7 @@ internal sealed class MetadataRestore
     {
         var plan = new MetadataRestore();
         AccountList list = archived.Accounts;
+        list = list with { Accounts = list.Accounts.RemoveRange(RestoreTarget.MarkersIn(list)) };
         if ((list.Accounts.IsEmpty ? NoneArchived : target.WhyNoAccounts(source, choice)) is { } reason)
         {
             plan.Report.Omit(Accounts, reason);
@@ -116,12 +117,21 @@ internal sealed class MetadataRestore
                 // An interrupted restore has added it, or the operator has.
             }
         }
+
+        // After the load, the cluster no longer looks new, and only the marker identifies the source.
+        if (_accounts is { Marker: var marker })
+        {
+            AccountList present = await AccountEdit.ListAsync(connection, cancellation);
+            var put = new AccountChange.Put(present.Revision, marker, AccountRights.None, null);
+            await ClusterSettingCalls.WriteAsync(connection, SqlWire.Encode(put), cancellation);
+            changes.Add($"user {marker}");
+        }
     }
 
     /// <summary>Restores the accounts. They come last, so that no application connects to an empty database.</summary>
     private async Task AfterDataAsync(Connection connection, CancellationToken cancellation)
     {
-        if (_accounts is not var (archived, marker))
+        if (_accounts is not var (archived, _))
         {
             return;
         }
@@ -130,7 +140,7 @@ internal sealed class MetadataRestore
         {
             AccountList present = await AccountEdit.ListAsync(connection, cancellation);
             ulong revision = present.Revision;
-            foreach (AccountChange change in ListChanges(archived, present, marker))
+            foreach (AccountChange change in ListChanges(archived, present))
             {
                 byte[] command = SqlWire.Encode(change with { Expected = revision });
                 revision = await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
@@ -150,9 +160,8 @@ internal sealed class MetadataRestore
         }
     }
 
-    private static IEnumerable<AccountChange> ListChanges(AccountList archived, AccountList present, string marker)
+    private static IEnumerable<AccountChange> ListChanges(AccountList archived, AccountList present)
     {
-        yield return new AccountChange.Put(0, marker, AccountRights.None, null);
         foreach (Account account in archived.Accounts.Values.Where(each => !present.Accounts.ContainsKey(each.Name)))
         {
             yield return new AccountChange.Put(0, account.Name, account.Rights, account.Password);
@@ -163,7 +172,10 @@ internal sealed class MetadataRestore
             yield return new AccountChange.AddToken(0, token);
         }
 
-        yield return new AccountChange.Remove(0, marker);
+        foreach (string marker in RestoreTarget.MarkersIn(present))
+        {
+            yield return new AccountChange.Remove(0, marker);
+        }
     }
 
     private static string? OnOrOff(bool? value) => value is { } isOn ? (isOn ? "on" : "off") : null;

@@ -18,6 +18,8 @@ internal sealed record RestoreTarget(
     bool? HasTables
 )
 {
+    private const string MarkerPrefix = "unfinished-restore-";
+
     /// <summary>Whether foreign keys are enforced; null if that is unknown.</summary>
     internal bool? ForeignKeys { get; init; }
 
@@ -26,13 +28,19 @@ internal sealed record RestoreTarget(
     /// <c>graft run</c> only the accounts count. False for a client that can't read the accounts, because only an
     /// administrator may change the settings and webhooks.
     /// </summary>
-    internal bool IsNew => Accounts is { } list && (HasTables is { } hasTables ? !hasTables : list.Accounts.IsEmpty);
+    internal bool IsNew => Accounts is not null && (HasTables is { } hasTables ? !hasTables : HasNoUsers);
+
+    /// <summary>Whether the cluster is known to have no users, except for markers.</summary>
+    internal bool HasNoUsers => Accounts is { } list && MarkersIn(list).Length == list.Accounts.Count;
 
     /// <summary>
     /// Returns the name of the user that exists while accounts are being restored. Without it, a repeated restore
     /// couldn't distinguish a token that is still missing from one that was revoked since.
     /// </summary>
-    internal static string MarkerOf(ClusterId source) => $"unfinished-restore-{source}";
+    internal static string MarkerOf(ClusterId source) => $"{MarkerPrefix}{source}";
+
+    internal static string[] MarkersIn(AccountList list) =>
+        [.. list.Accounts.Keys.Where(static name => name.StartsWith(MarkerPrefix, StringComparison.Ordinal))];
 
     internal static async Task<RestoreTarget> QueryAsync(
         Invocation run,
@@ -68,8 +76,7 @@ internal sealed record RestoreTarget(
     internal string? WhyNoAccounts(ClusterId source, AccountSource choice) =>
         choice == AccountSource.None ? "--accounts is none"
         : IsRestoring(source) ? null
-        : Accounts is not { Accounts.IsEmpty: true } || (source == Cluster && choice == AccountSource.Newest)
-            ? "the cluster keeps its own"
+        : !HasNoUsers || (source == Cluster && choice == AccountSource.Newest) ? "the cluster keeps its own"
         : HasSecret ? null
         : "the nodes have no --secret-file, so anyone can connect";
 

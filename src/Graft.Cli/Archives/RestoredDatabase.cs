@@ -55,7 +55,7 @@ internal sealed record RestoredDatabase(
             ClusterId? predecessor = target is null
                 ? null
                 : await ArchivedMetadata.FindPredecessorAsync(archive, target, restorePoint, now, cancellation);
-            GroupSource source = await input.FindAsync(run, archive, cancellation, predecessor);
+            GroupSource source = await input.FindAsync(run, archive, cancellation, predecessor, target?.Cluster);
             if (selection is { Database: DatabaseNames.Own })
             {
                 source = selection.IsBundle

@@ -58,7 +58,17 @@ public sealed class CompleteRestoreTests : IDisposable
         Assert.Equal(history, ListHistory());
 
         // The cluster is now in use, so the command no longer guesses which history is meant.
-        await ExpectAsync(server, FailureCode.Usage, "restore", _archive, "--dry-run", "--timeout", "4m");
+        TestTerminal refused = await ExpectAsync(
+            server,
+            FailureCode.Usage,
+            "restore",
+            _archive,
+            "--dry-run",
+            "--timeout",
+            "4m"
+        );
+        Assert.Contains($"{server.Node.Cluster} (the restore's target)", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("add --cluster-id ID", refused.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -189,6 +199,24 @@ public sealed class CompleteRestoreTests : IDisposable
 
         Assert.Equal((Outcome.NotApplied, Outcome.None), (unchanged.Outcome, changed.Outcome));
         Assert.Equal("already applied: drop-table-cascade=on", changed.Facts[^1]);
+    }
+
+    [Fact]
+    public async Task A_restore_that_stops_at_the_load_remembers_its_source()
+    {
+        await LoseClusterAsync();
+        await using GraftServer server = await StartAsync("new", _archive);
+        var user = new Account("app", AccountRights.None, null);
+        AccountList accounts = AccountList.Empty with { Accounts = AccountList.Empty.Accounts.Add("app", user) };
+        await FailLoadAsync(server, new ClusterMetadata(accounts));
+
+        // The table stands for a load that was applied, but whose response was lost.
+        await RunAsync(server, "command", "CREATE TABLE t(a)");
+        await RunAsync(server, "archive", "snapshot");
+        await RunAsync(server, "restore", _archive, "--yes", "--no-safety-copy");
+
+        await QueryAsync(server, "kept", 0);
+        Assert.Equal(["app"], server.Database.Machine.Accounts.Accounts.Keys);
     }
 
     private static Invocation NewRun(TestTerminal output, params string[] flags)
