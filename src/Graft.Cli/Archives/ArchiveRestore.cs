@@ -262,6 +262,13 @@ internal sealed class ArchiveRestore
             );
         }
 
+        if (restoresAccounts && !target.HasNoUsers)
+        {
+            await run.Terminal.Error.WriteLineAsync(
+                "warning: finishing an interrupted restore also adds archived users and tokens that were removed since"
+            );
+        }
+
         if (source.Cluster == target.Cluster && !restoresAccounts)
         {
             return MetadataRestore.Nothing("the cluster keeps its own");

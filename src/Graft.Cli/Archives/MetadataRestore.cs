@@ -53,7 +53,7 @@ internal sealed class MetadataRestore
         }
         else
         {
-            plan._accounts = (list, RestoreTarget.MarkerOf(source));
+            plan._accounts = (list, RestoreTarget.MarkerOf(source, target.Time));
             plan.Report.Include(
                 Accounts,
                 $"{Words.Count(list.Accounts.Count, "user")}, {Words.Count(list.Tokens.Count, "token")}"

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -19,6 +20,10 @@ internal sealed record RestoreTarget(
 )
 {
     private const string MarkerPrefix = "unfinished-restore-";
+    private const long MarkerLifetimeSeconds = 24 * 60 * 60;
+
+    /// <summary>The time of the query, by the command's clock.</summary>
+    internal DateTimeOffset Time { get; init; }
 
     /// <summary>Whether foreign keys are enforced; null if that is unknown.</summary>
     internal bool? ForeignKeys { get; init; }
@@ -37,7 +42,8 @@ internal sealed record RestoreTarget(
     /// Returns the name of the user that exists while accounts are being restored. Without it, a repeated restore
     /// couldn't distinguish a token that is still missing from one that was revoked since.
     /// </summary>
-    internal static string MarkerOf(ClusterId source) => $"{MarkerPrefix}{source}";
+    internal static string MarkerOf(ClusterId source, DateTimeOffset time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{MarkerPrefix}{source}-{time.ToUnixTimeSeconds()}");
 
     internal static string[] MarkersIn(AccountList list) =>
         [.. list.Accounts.Keys.Where(static name => name.StartsWith(MarkerPrefix, StringComparison.Ordinal))];
@@ -66,11 +72,20 @@ internal sealed record RestoreTarget(
         bool hasSecret = AccessRules.Authentication.Text(leader) is { } mode
             ? mode != AccessRules.NoSecret
             : run.Credential is not null;
-        return new(connection.Client.Cluster, leader, accounts, hasSecret, hasTables);
+        return new(connection.Client.Cluster, leader, accounts, hasSecret, hasTables)
+        {
+            Time = run.Terminal.Time.GetUtcNow(),
+        };
     }
 
-    /// <summary>Returns whether a restore of a cluster's accounts was interrupted.</summary>
-    internal bool IsRestoring(ClusterId source) => Accounts?.Accounts.ContainsKey(MarkerOf(source)) == true;
+    /// <summary>Returns whether a restore of a cluster's accounts was interrupted, and its marker is recent.</summary>
+    internal bool IsRestoring(ClusterId source) =>
+        Array.Exists(MarkersIn(Accounts ?? AccountList.Empty), name =>
+            name[MarkerPrefix.Length..].Split('-') is [var cluster, var time]
+            && cluster == source.ToString()
+            && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds)
+            && Math.Abs(Time.ToUnixTimeSeconds() - seconds) < MarkerLifetimeSeconds
+        );
 
     /// <summary>Returns why a cluster's archived accounts aren't restored; null if they are.</summary>
     internal string? WhyNoAccounts(ClusterId source, AccountSource choice) =>

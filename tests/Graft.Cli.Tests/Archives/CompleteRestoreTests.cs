@@ -82,7 +82,8 @@ public sealed class CompleteRestoreTests : IDisposable
 
         // The webhook and the first user exist, but no data and no token.
         await RunAsync(server, "command", "DROP TABLE t");
-        await RunAsync(server, "user", "add", RestoreTarget.MarkerOf(_lost), "read", "--no-password");
+        string marker = RestoreTarget.MarkerOf(_lost, TimeProvider.System.GetUtcNow());
+        await RunAsync(server, "user", "add", marker, "read", "--no-password");
         await RunAsync(server, "user", "add", "app", "read", "--no-password");
         await RunAsync(server, [.. restore, "--accounts", "restore-point"]);
         await QueryAsync(server, "revoked", 0);
@@ -93,6 +94,12 @@ public sealed class CompleteRestoreTests : IDisposable
             await RunAsync(server, restore),
             StringComparison.Ordinal
         );
+        await QueryAsync(server, "kept", FailureCode.Auth);
+
+        // An expired marker revives no token either.
+        marker = RestoreTarget.MarkerOf(_lost, TimeProvider.System.GetUtcNow().AddDays(-2));
+        await RunAsync(server, "user", "add", marker, "read", "--no-password");
+        Assert.Contains(marker, (await ExpectAsync(server, 0, restore)).Talk, StringComparison.Ordinal);
         await QueryAsync(server, "kept", FailureCode.Auth);
     }
 
@@ -170,6 +177,17 @@ public sealed class CompleteRestoreTests : IDisposable
             Token
         );
 
+        Assert.Equal(choosesOther, chosen == other);
+
+        // In a cluster with tables, the marker's age decides.
+        var marker = new Account(RestoreTarget.MarkerOf(other, written), AccountRights.None, null);
+        RestoreTarget marked = empty with
+        {
+            Accounts = AccountList.Empty with { Accounts = AccountList.Empty.Accounts.Add(marker.Name, marker) },
+            HasTables = true,
+            Time = written.AddHours(hours),
+        };
+        chosen = await ArchivedMetadata.FindPredecessorAsync(archive, marked, RestorePoint.Newest, marked.Time, Token);
         Assert.Equal(choosesOther, chosen == other);
     }
 
