@@ -313,9 +313,23 @@ internal sealed class ArchiveRestore
                 );
             }
 
-            return isNewest || choice == AccountSource.RestorePoint || !(restoresAccounts || target.IsNew)
-                ? restored.Metadata
-                : await ArchivedMetadata.ReadNewestAsync(run, source, run.Typed.GetValue(_allowsOlder), cancellation);
+            ClusterMetadata? found = restored.Metadata;
+            DateTimeOffset? lostAfter = restored.Fallback is null ? null : restored.Time;
+            if (!isNewest && choice != AccountSource.RestorePoint && (restoresAccounts || target.IsNew))
+            {
+                bool allowsOlder = run.Typed.GetValue(_allowsOlder);
+                (found, lostAfter) = await ArchivedMetadata.ReadNewestAsync(run, source, allowsOlder, cancellation);
+            }
+
+            if (lostAfter is { } time && (restoresAccounts || target.IsNew))
+            {
+                await run.Terminal.Error.WriteLineAsync(
+                    $"warning: changes to accounts, settings and webhooks after {RestorePointText.Of(time)} are lost"
+                        + (restoresAccounts ? ". Any tokens revoked since then will work again" : "")
+                );
+            }
+
+            return found;
         }
     }
 }

@@ -51,7 +51,8 @@ internal static class ArchivedMetadata
     /// <param name="source">The archived group.</param>
     /// <param name="allowsOlder">Whether the newest restorable state will do, if later writes are lost.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    internal static async Task<ClusterMetadata> ReadNewestAsync(
+    /// <returns>The metadata, and its time if later writes are lost.</returns>
+    internal static async Task<(ClusterMetadata Metadata, DateTimeOffset? LostAfter)> ReadNewestAsync(
         Invocation run,
         GroupSource source,
         bool allowsOlder,
@@ -62,17 +63,18 @@ internal static class ArchivedMetadata
         using var progress = new ReplayProgress(run);
         source = source with { Epoch = null, UploadClock = run.Terminal.Time };
         await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
+        DateTimeOffset? lostAfter = null;
         if (!allowsOlder)
         {
             await replay.GoToAsync(RestorePoint.Newest, cancellation);
         }
         else if (await replay.GoToOrBeforeAsync(RestorePoint.Newest, cancellation) is not null)
         {
-            progress.Clear();
-            run.Inform($"changes to the accounts after {RestorePointText.Of(replay.Time)} are lost");
+            lostAfter = replay.Time;
         }
 
-        return ClusterMetadata.Of((SqliteStateMachine)replay.Machine)
+        ClusterMetadata metadata = ClusterMetadata.Of((SqliteStateMachine)replay.Machine)
             ?? throw new InvalidDataException("The accounts in the newest archived state are corrupt.");
+        return (metadata, lostAfter);
     }
 }

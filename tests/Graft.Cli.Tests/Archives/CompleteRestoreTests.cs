@@ -237,6 +237,30 @@ public sealed class CompleteRestoreTests : IDisposable
         Assert.Equal(["app"], server.Database.Machine.Accounts.Accounts.Keys);
     }
 
+    [Fact]
+    public async Task Older_accounts_cause_a_warning_even_when_quiet()
+    {
+        await using ArchivedServer lost = await ArchivedServer.StartAsync();
+        await lost.WriteAsync("CREATE TABLE t(a)");
+        await lost.SealAsync();
+        LogIndex last = await lost.KeepBaseAsync();
+        await lost.WriteAsync("INSERT INTO t VALUES (1)");
+        await lost.SealAsync(isKept: false);
+        await lost.WriteAsync("INSERT INTO t VALUES (2)");
+        await lost.SealAsync();
+        await using GraftServer server = await StartAsync("new", archive: null);
+        string[] login = ["-c", $"{server.Address}", "--secret-file", Secret];
+        string[] restore = ["restore", lost.Archive, "--allow-older", "--dry-run", "-q", .. login];
+
+        TestTerminal newest = await UploadWaitClock.NewTerminal().ExpectAsync(0, restore);
+        TestTerminal earlier = await UploadWaitClock
+            .NewTerminal()
+            .ExpectAsync(0, [.. restore, "--before", $"{last.Next.Value}"]);
+
+        Assert.Contains("tokens revoked since then", newest.Talk, StringComparison.Ordinal);
+        Assert.Contains("tokens revoked since then", earlier.Talk, StringComparison.Ordinal);
+    }
+
     private static Invocation NewRun(TestTerminal output, params string[] flags)
     {
         (Terminal terminal, var globals) = (output.Terminal, new Globals());
