@@ -131,9 +131,12 @@ internal sealed partial class ChangeTracker
                 MarkName(path, change.IsDirectory ? new() { ScanAt = Next } : moved ?? new() { ReplacedAt = Next });
                 break;
             case FileEventKind.Deleted:
+                // After an unpublished rename, the tree's entry at this path may be the only copy of another file.
                 _deletions.OnRemoved(
                     path,
-                    !change.IsDirectory && !_dirty.ContainsKey(path) && !NeedsScan(path, PublishedAt)
+                    !change.IsDirectory
+                        && _dirty.GetValueOrDefault(path).NamedAt <= PublishedAt
+                        && !NeedsScan(path, PublishedAt)
                 );
                 MarkName(path);
                 break;
@@ -218,7 +221,7 @@ internal sealed partial class ChangeTracker
     private void MarkName(TreePath path, DirtyPath changes = default)
     {
         _watches.Links.RemovePath(path);
-        Mark(path, changes);
+        Mark(path, changes with { NamedAt = Next });
         _namesChangedAt = _sequence;
         if (!path.IsRoot)
         {

@@ -145,10 +145,7 @@ public sealed partial class DirectorySyncTests
     {
         ModelInode old = Write(_files.Root, [1], "old");
         await CommitAsync();
-        _log.Applying = command =>
-            _ = _log.Machine.HasRoomFor(command, isDiskFull: true)
-                ? 0
-                : throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
+        FillDisk();
         _clock.Advance(TimeSpan.FromSeconds(1));
 
         _ = hasOtherChange ? Write(_files.Root, [2]) : null;
@@ -177,7 +174,38 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(["r/pack"], ListTree());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_full_disk_accepts_the_outside_deletion_of_a_dirty_log_unless_it_was_rotated(bool isRotated)
+    {
+        ModelInode log = Write(_files.Root, [1], "log");
+        await CommitAsync();
+        FillDisk();
+        Write(_files.Root, [2]);
+        _files.Write(log, [1, 1]);
+        if (isRotated)
+        {
+            _files.Rename(log, _files.Root, "log.1");
+            log = Write(_files.Root, [3], "log");
+        }
+
+        _files.Delete(log);
+        _sync.Poll();
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        _sync.Poll();
+        await TryCommitAsync();
+
+        Assert.Equal(isRotated ? ["r/log"] : [], ListTree());
+    }
+
     private string[] ListTree() => [.. _log.ListTree(TreePath.Of("r")).Select(static each => each.Path)];
+
+    private void FillDisk() =>
+        _log.Applying = command =>
+            _ = _log.Machine.HasRoomFor(command, isDiskFull: true)
+                ? 0
+                : throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
 
     private void Delete(ModelInode inode)
     {
