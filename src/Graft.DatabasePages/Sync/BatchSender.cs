@@ -91,14 +91,7 @@ internal sealed class BatchSender(PageRun run)
         HashSet<ulong> kept
     )
     {
-        contents =
-        [
-            .. contents,
-            .. _uploads
-                .Except(published)
-                .Except(kept)
-                .Select(static upload => new PlannedOperation(default, batch => batch.TryAddDiscard(upload))),
-        ];
+        contents = [.. contents, .. _uploads.Except(published).Except(kept).Select(PlanDiscard)];
         if (Planted.PublicationSplit)
         {
             await ApplyAsync(structure);
@@ -124,6 +117,17 @@ internal sealed class BatchSender(PageRun run)
         await FlushAsync();
         _uploads.IntersectWith(kept);
         _uploads.TrimExcess();
+    }
+
+    /// <summary>Frees the blocks of all uploads except the given ones.</summary>
+    internal async ValueTask DiscardExceptAsync(HashSet<ulong> kept)
+    {
+        if (!_uploads.IsSubsetOf(kept))
+        {
+            await FlushAsync();
+            await ApplyAsync(_uploads.Except(kept).Select(PlanDiscard));
+            _uploads.IntersectWith(kept);
+        }
     }
 
     /// <summary>Waits until all operations are applied.</summary>
@@ -159,6 +163,8 @@ internal sealed class BatchSender(PageRun run)
             _uploads.ExceptWith(added);
         }
     }
+
+    private static PlannedOperation PlanDiscard(ulong upload) => new(default, batch => batch.TryAddDiscard(upload));
 
     private static BatchRefusedException TooLarge(TreePath path) =>
         new(path, "The operation exceeds the maximum size of a command.");

@@ -122,12 +122,16 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
     }
 
     /// <summary>Forgets all files but those that are still expected to arrive, and returns their uploads.</summary>
-    internal HashSet<ulong> EndDraft()
+    internal HashSet<ulong> EndDraft() => Retain(IsExpected);
+
+    /// <summary>Forgets the files that have left the draft, and returns the uploads that are still needed.</summary>
+    internal HashSet<ulong> Prune(TreeDraft draft)
     {
-        _byInode = _byInode
-            .Where(each => each.Value.ExpectedSince is { } since && context.Time.GetElapsedTime(since) < ArrivalTimeout)
-            .ToDictionary();
-        return [.. _byInode.Values.Select(static staged => staged.Upload)];
+        HashSet<ulong> kept = Retain(staged => staged.Node is not null || IsExpected(staged));
+
+        // Each hard link has its own upload, but only one of them is listed under the inode.
+        kept.UnionWith(draft.Top.Walk().Select(static node => node.File?.Upload ?? 0));
+        return kept;
     }
 
     /// <summary>Records that the tree has all ranges that were reported.</summary>
@@ -135,4 +139,13 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
 
     /// <summary>Forgets all files, because their uploads are discarded.</summary>
     internal void Abort() => _byInode = [];
+
+    private bool IsExpected(FileDraft staged) =>
+        staged.ExpectedSince is { } since && context.Time.GetElapsedTime(since) < ArrivalTimeout;
+
+    private HashSet<ulong> Retain(Func<FileDraft, bool> isKept)
+    {
+        _byInode = _byInode.Where(each => isKept(each.Value)).ToDictionary();
+        return [.. _byInode.Values.Select(static staged => staged.Upload)];
+    }
 }

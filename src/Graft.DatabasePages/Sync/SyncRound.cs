@@ -81,6 +81,8 @@ internal sealed class SyncRound
                 string? failure = await CaptureAsync(application, admit, cancellation);
                 if (failure is not null || Awaited is not null)
                 {
+                    // A failure can last indefinitely, while the application keeps creating and deleting files.
+                    await (failure is null ? default : _sender.DiscardExceptAsync(_files.Prune(_reader.Draft)));
                     return failure;
                 }
 

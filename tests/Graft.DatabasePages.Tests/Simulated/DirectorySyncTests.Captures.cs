@@ -199,6 +199,28 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(isRotated ? ["r/log"] : [], ListTree());
     }
 
+    [Fact]
+    public async Task Only_the_uploads_of_deleted_files_are_discarded_while_a_file_is_unreadable()
+    {
+        (ModelInode kept, ModelInode deleted) = (WriteLarge(_files.Root, "a"), WriteLarge(_files.Root, "b"));
+        Write(_files.Root, [], "secret");
+        _files.Opening = static path => _ = path == "r/secret" ? throw new IOException("Denied.") : 0;
+        Assert.NotNull(await TryCommitAsync());
+        int discards = 0;
+        _log.Applying = command => discards += _log.Machine.HasRoomFor(command, isDiskFull: true) ? 1 : 0;
+
+        Delete(deleted);
+        Assert.NotNull(await TryCommitAsync());
+        Assert.NotNull(await TryCommitAsync());
+        Assert.Equal(1, discards);
+        Assert.Empty(ListTree());
+
+        _files.Opening = null;
+        await CommitAsync();
+        Assert.Equal(kept.Data, _log.Read("r/a"));
+        Assert.Equal(kept.Data.Length + deleted.Data.Length, _sync.SentBytes);
+    }
+
     private string[] ListTree() => [.. _log.ListTree(TreePath.Of("r")).Select(static each => each.Path)];
 
     private void FillDisk() =>
