@@ -5,13 +5,12 @@ namespace Graft.DatabasePages;
 /// No operation that changes the tree is sent before all earlier ones have succeeded. After an exception, call
 /// <see cref="AbortAsync"/>.
 /// </remarks>
-internal sealed class BatchSender(PageRun run)
+internal sealed class BatchSender(PageRun run, TimeProvider time)
 {
-    private const int BatchBytes = 1 << 20;
-    private const int BytesInFlightMax = 8 << 20;
     private const int BufferedBytesMax = 64 << 20;
 
-    private readonly Queue<(Task<BatchOutcome> Outcome, int Bytes, List<TreePath> Paths)> _inFlight = new();
+    private readonly Queue<SentBatch> _inFlight = new();
+    private readonly StageWindow _window = new();
 
     // The uploads that may have blocks in the tree and aren't published yet.
     private readonly HashSet<ulong> _uploads = [];
@@ -42,13 +41,14 @@ internal sealed class BatchSender(PageRun run)
         StagedBytes += bytes.Length;
         while (!bytes.IsEmpty)
         {
-            if (_batch.Length >= BatchBytes || _batch.WriteBytesAvailable == 0)
+            if (_batch.Length >= _window.BatchBytes || _batch.WriteBytesAvailable == 0)
             {
                 await SendAsync();
-                await (IsBuffering && _bytesInFlight >= BytesInFlightMax ? AddFenceAsync(path) : default);
+                await (IsBuffering && _bytesInFlight >= _window.Bytes ? AddFenceAsync(path) : default);
             }
 
-            int length = Math.Min(bytes.Length, Math.Max(TreeBatch.BlockBytes, _batch.WriteBytesAvailable));
+            int available = Math.Min(_batch.WriteBytesAvailable, _window.BatchBytes - _batch.Length);
+            int length = Math.Min(bytes.Length, Math.Max(1, available / TreeBatch.BlockBytes) * TreeBatch.BlockBytes);
             if (!_batch.TryAddWrite(upload, (uint)(offset / TreeBatch.BlockBytes), bytes.Span[..length]))
             {
                 throw TooLarge(path);
@@ -199,7 +199,7 @@ internal sealed class BatchSender(PageRun run)
 
     private async ValueTask AppendAsync(PlannedOperation operation)
     {
-        if (_batch.Length >= BatchBytes || !operation.TryAdd(_batch))
+        if (_batch.Length >= StageWindow.BatchBytesMax || !operation.TryAdd(_batch))
         {
             await SendAsync();
             if (!operation.TryAdd(_batch))
@@ -214,8 +214,7 @@ internal sealed class BatchSender(PageRun run)
     private async ValueTask SendAsync()
     {
         while (
-            _inFlight.Count > 0
-            && (_changesTree || _bytesInFlight >= (IsBuffering ? BufferedBytesMax : BytesInFlightMax))
+            _inFlight.Count > 0 && (_changesTree || _bytesInFlight >= (IsBuffering ? BufferedBytesMax : _window.Bytes))
         )
         {
             await ReceiveAsync();
@@ -223,8 +222,9 @@ internal sealed class BatchSender(PageRun run)
 
         if (_batch.Count > 0)
         {
-            _inFlight.Enqueue((run.SendAsync(_batch).AsTask(), _batch.Length, _paths));
+            long now = time.GetTimestamp();
             _bytesInFlight += _batch.Length;
+            _inFlight.Enqueue(new(run.SendAsync(_batch).AsTask(), _batch.Length, _paths, _bytesInFlight, now));
         }
 
         // The operations are encoded by now. A new buffer for each batch would fill the large object heap.
@@ -234,7 +234,7 @@ internal sealed class BatchSender(PageRun run)
 
     private async ValueTask ReceiveAsync()
     {
-        (Task<BatchOutcome> sent, int bytes, List<TreePath> paths) = _inFlight.Dequeue();
+        (Task<BatchOutcome> sent, int bytes, List<TreePath> paths, long backlog, long sentAt) = _inFlight.Dequeue();
         _bytesInFlight -= bytes;
         BatchOutcome outcome = await sent;
         if (outcome.Outcome != PageOutcome.Done)
@@ -245,7 +245,17 @@ internal sealed class BatchSender(PageRun run)
                 IsPartial = outcome.Index != 0,
             };
         }
+
+        _window.Record(backlog, time.GetElapsedTime(sentAt));
     }
+
+    private readonly record struct SentBatch(
+        Task<BatchOutcome> Outcome,
+        int Bytes,
+        List<TreePath> Paths,
+        long Backlog,
+        long SentAt
+    );
 }
 
 /// <summary>Thrown when the cluster doesn't apply an operation on the tree.</summary>

@@ -20,7 +20,7 @@ internal static class DirectoryImport
         CancellationToken cancellation
     )
     {
-        var sender = new BatchSender(run);
+        var sender = new BatchSender(run, context.Time);
         bool isComplete = false;
         context.Manifest.BeginImport();
         try

@@ -32,7 +32,7 @@ internal sealed class SyncRound
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
     {
         (_context, _tracker) = (context, tracker);
-        _sender = new BatchSender(run);
+        _sender = new BatchSender(run, context.Time);
         _inodes = new EntryInodes(context.Tree);
         _files = new FileStager(context, tracker, _inodes, _sender);
         _reader = new DraftReader(context, tracker, _files, _inodes);
