@@ -171,7 +171,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
         bool isDue = _tracker.Poll() || IsPostponed;
         bool isPauseOver = _context.Time.GetElapsedTime(Volatile.Read(ref _lastRound)) >= RetryPause;
-        _isRoundDue = _problem is null ? isDue || (isPauseOver && _tracker.HasUnwatched) : isPauseOver;
+        _isRoundDue = _problem is null
+            ? isDue || (isPauseOver && (_tracker.HasUnwatched || _round.HasYielded))
+            : isPauseOver;
         return _isRoundDue || _round.Scanner.IsSweeping || IsSweepDue();
     }
 
@@ -298,6 +300,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 ?? await _round.RunAsync(
                     isFlush ? null : Application,
                     () => Transfer(_waiting, admitted),
+                    () => admitted.Count == 0 && !HasWaiting && _problem is null,
                     cancellation
                 );
             _postponedSince = IsPostponed ? _postponedSince ?? _context.Time.GetTimestamp() : null;

@@ -16,8 +16,13 @@ internal sealed class SyncRound
     private const int WrittenPassesMax = 3;
     private const int RenamedPassesMax = 20;
 
+    // A pass is long if it compares more than this many times the size of a small file.
+    private const int LongPassFactor = 16;
+
     private const int ImportedEntriesMax = 4096;
     private const int ImportedBytesMax = 32 << 20;
+
+    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
@@ -28,6 +33,9 @@ internal sealed class SyncRound
 
     // The deletions of the publication in progress, if it changes nothing else.
     private List<PlannedOperation>? _deletions;
+
+    // The timestamp of the first round that has yielded since the last publication.
+    private long? _yieldedSince;
 
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
     {
@@ -47,6 +55,9 @@ internal sealed class SyncRound
     /// <summary>A database that was replaced without a release, so that the last round published nothing.</summary>
     internal TreePath? Awaited { get; private set; }
 
+    /// <summary>Whether the last round left its draft to the next one, instead of pausing the application.</summary>
+    internal bool HasYielded { get; private set; }
+
     /// <inheritdoc cref="DraftReader.Skipped"/>
     internal IReadOnlyList<TreePath> Skipped => _reader.Skipped;
 
@@ -56,7 +67,11 @@ internal sealed class SyncRound
     /// <summary>Makes the next round compare the files of which only the reported ranges were sent.</summary>
     internal void VerifyPatched()
     {
-        foreach (TreePath path in _inodes.ListPatched())
+        IEnumerable<TreePath> drafted = _reader
+            .Draft.Top.Walk()
+            .Where(static node => node.File is { IsPatched: true })
+            .Select(static node => node.Path);
+        foreach (TreePath path in _inodes.ListPatched().Concat(drafted))
         {
             _reader.Schedule(path, isScanned: true);
         }
@@ -65,21 +80,23 @@ internal sealed class SyncRound
     /// <summary>Publishes all changes.</summary>
     /// <param name="application">The application, or null if it isn't running.</param>
     /// <param name="admit">Called at moments whose earlier changes the round is certain to include.</param>
+    /// <param name="mayYield">Returns whether the round may succeed without a publication.</param>
     /// <param name="cancellation">Cancels the operation, after which this object must not be used.</param>
     /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
     internal async Task<string?> RunAsync(
         IApplicationControl? application,
         Action admit,
+        Func<bool> mayYield,
         CancellationToken cancellation
     )
     {
-        (_files.Application, _deletions, Awaited) = (application, null, null);
+        (_files.Application, _deletions, Awaited, HasYielded) = (application, null, null, false);
         try
         {
             while (true)
             {
-                string? failure = await CaptureAsync(application, admit, cancellation);
-                if (failure is not null || Awaited is not null)
+                string? failure = await CaptureAsync(application, admit, mayYield, cancellation);
+                if (failure is not null || Awaited is not null || HasYielded)
                 {
                     // A failure can last indefinitely, while the application keeps creating and deleting files.
                     await (failure is null ? default : _sender.DiscardExceptAsync(_files.Prune(_reader.Draft)));
@@ -92,6 +109,7 @@ internal sealed class SyncRound
                     _tracker.Confirm();
                     _files.Confirm();
                     _reader.Origins.AllowsMoves = true;
+                    _yieldedSince = null;
                     return null;
                 }
             }
@@ -131,6 +149,7 @@ internal sealed class SyncRound
     private async Task<string?> CaptureAsync(
         IApplicationControl? application,
         Action admit,
+        Func<bool> mayYield,
         CancellationToken cancellation
     )
     {
@@ -165,6 +184,13 @@ internal sealed class SyncRound
                 previousBytes = bytes;
                 if (pauses > 0 || isBlind || (passes >= PassesBeforePause && !isCatchingUp))
                 {
+                    if (application is not null && ShouldYield(pauses, bytes) && mayYield())
+                    {
+                        _yieldedSince ??= _context.Time.GetTimestamp();
+                        HasYielded = true;
+                        return DescribeFailure(unwatched: null);
+                    }
+
                     do
                     {
                         await (
@@ -186,6 +212,12 @@ internal sealed class SyncRound
             }
         }
     }
+
+    // A pause would be long after a long pass, and is useless against a process that has disturbed a full pause.
+    private bool ShouldYield(int pauses, long bytes) =>
+        _yieldedSince is { } since
+            ? _context.Time.GetElapsedTime(since) < YieldTimeout
+            : pauses >= FullPause || bytes > (long)LongPassFactor * _context.SmallFileBytes;
 
     // Makes one pass, and returns the number of bytes that it has compared.
     private async ValueTask<long> ReadAsync(CancellationToken cancellation)

@@ -221,6 +221,46 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(kept.Data.Length + deleted.Data.Length, _sync.SentBytes);
     }
 
+    [Theory]
+    [InlineData(1, 2, false)]
+    [InlineData(20 * Small, 0, false)]
+    [InlineData(20 * Small, 0, true)]
+    public async Task Background_rounds_yield_to_an_outside_copy_until_a_commit_or_a_timeout(
+        int size,
+        int expectedPauses,
+        bool commits
+    )
+    {
+        ModelInode copy = Write(_files.Root, [.. Enumerable.Repeat((byte)1, size)], "copy");
+        Write(_files.Root, [1]);
+        int pauses = 0;
+        _files.Opening = _ =>
+        {
+            pauses += _supervisor.IsPaused ? 1 : 0;
+            _files.Write(copy, [.. copy.Data, 1]);
+        };
+        _sync.Poll();
+
+        await WorkAfterAsync(1);
+        await WorkAfterAsync(1);
+        Assert.Equal(expectedPauses, pauses);
+        Assert.Empty(ListTree());
+
+        await (commits ? CommitAsync() : WorkAfterAsync(10));
+        Assert.Equal([1], _log.Read("r/file")!);
+
+        _files.Opening = null;
+        await WorkAfterAsync(1);
+        Assert.Equal(copy.Data, _log.Read("r/copy"));
+
+        Task WorkAfterAsync(int seconds)
+        {
+            _clock.Advance(TimeSpan.FromSeconds(seconds));
+            Assert.True(_sync.Poll());
+            return _sync.WorkAsync(CancellationToken.None);
+        }
+    }
+
     private string[] ListTree() => [.. _log.ListTree(TreePath.Of("r")).Select(static each => each.Path)];
 
     private void FillDisk() =>
