@@ -6,9 +6,9 @@ namespace Graft.Cli;
 /// <summary>Checks that every node with data has the disk space for a restore (docs/reference/restores.md).</summary>
 internal sealed class RestoreSpace
 {
-    private readonly (string Name, long Needed, long? Available)[] _nodes;
+    private readonly (string Name, long Needed, long? Available, bool IsVoter)[] _nodes;
 
-    private RestoreSpace((string Name, long Needed, long? Available)[] nodes) => _nodes = nodes;
+    private RestoreSpace((string Name, long Needed, long? Available, bool IsVoter)[] nodes) => _nodes = nodes;
 
     /// <summary>Queries the nodes. A node that doesn't report its space causes a warning.</summary>
     /// <param name="run">The current invocation.</param>
@@ -16,7 +16,7 @@ internal sealed class RestoreSpace
     /// <param name="bytes">The size of the restored data.</param>
     /// <param name="applicationBytes">The size of the current data under <c>graft run</c>; otherwise null.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <exception cref="FailureException">A node has too little space.</exception>
+    /// <exception cref="FailureException">A voter has too little space.</exception>
     internal static async Task<RestoreSpace> CheckAsync(
         Invocation run,
         Connection connection,
@@ -26,16 +26,29 @@ internal sealed class RestoreSpace
     )
     {
         MembersView view = await connection.ListMembersAsync(cancellation);
-        var space = new RestoreSpace(
+        return Evaluate(
+            run,
+            bytes,
             await Task.WhenAll(view.Members.Where(static each => !each.Member.IsWitness).Select(MeasureAsync))
         );
-        string[] shortages =
-        [
-            .. from node in space._nodes
-            where node.Available < node.Needed
-            select $"{node.Name} needs {Words.Bytes(node.Needed)}, and has "
-                + $"{Words.Bytes(node.Available ?? 0)} available",
-        ];
+
+        async Task<(string, long, long?, bool)> MeasureAsync(MemberView member)
+        {
+            NodeVitals vitals = await QueryAsync(run, member.Address, cancellation);
+            string name = member.Name.Length > 0 ? member.Name : $"{member.Member.Id}";
+            return (name, NeededBy(vitals, bytes, applicationBytes), AvailableOn(vitals), member.Member.IsVoter);
+        }
+    }
+
+    /// <summary>Checks the nodes' figures. A learner only causes a warning, because commits don't need it.</summary>
+    /// <exception cref="FailureException">A voter has too little space.</exception>
+    internal static RestoreSpace Evaluate(
+        Invocation run,
+        long bytes,
+        (string Name, long Needed, long? Available, bool IsVoter)[] nodes
+    )
+    {
+        string[] shortages = ListShortages(ofVoters: true);
         if (shortages.Length > 0)
         {
             throw new FailureException(
@@ -48,31 +61,41 @@ internal sealed class RestoreSpace
             );
         }
 
-        foreach ((string name, _, _) in space._nodes.Where(static node => node.Available is null))
+        foreach ((string name, _, _, _) in nodes.Where(static node => node.Available is null))
         {
             run.Inform($"warning: {name} didn't report its disk space, so it wasn't checked");
         }
 
-        return space;
-
-        async Task<(string, long, long?)> MeasureAsync(MemberView member)
+        foreach (string shortage in ListShortages(ofVoters: false))
         {
-            NodeVitals vitals = await QueryAsync(run, member.Address, cancellation);
-            string name = member.Name.Length > 0 ? member.Name : $"{member.Member.Id}";
-            return (name, NeededBy(vitals, bytes, applicationBytes), AvailableOn(vitals));
+            run.Terminal.Error.WriteLine(
+                $"warning: the learner {PlainText.Of(shortage)}, so it may fall behind until you add disk space"
+            );
         }
+
+        return new RestoreSpace(nodes);
+
+        string[] ListShortages(bool ofVoters) =>
+            [
+                .. from node in nodes
+                where node.IsVoter == ofVoters && node.Available < node.Needed
+                select $"{node.Name} needs {Words.Bytes(node.Needed)}, and has "
+                    + $"{Words.Bytes(node.Available ?? 0)} available",
+            ];
     }
 
     /// <summary>Returns the plan's line about disk space.</summary>
     internal string Describe() =>
-        _nodes.Count(static node => node.Available is null) is > 0 and int unknown
+        _nodes.Count(static node => node.Available < node.Needed) is > 0 and int small
+            ? $"  disk space is insufficient on {Words.Count(small, "learner")}\n"
+        : _nodes.Count(static node => node.Available is null) is > 0 and int unknown
             ? $"  disk space was not checked on {unknown} of {Words.Count(_nodes.Length, "node")}\n"
-            : "  disk space is sufficient on all nodes\n";
+        : "  disk space is sufficient on all nodes\n";
 
     internal void Write(Utf8JsonWriter json)
     {
         json.WriteStartArray("disks");
-        foreach ((string name, long needed, long? available) in _nodes)
+        foreach ((string name, long needed, long? available, _) in _nodes)
         {
             json.WriteStartObject();
             json.WriteString("node", name);

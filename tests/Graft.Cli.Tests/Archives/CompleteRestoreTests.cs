@@ -261,6 +261,17 @@ public sealed class CompleteRestoreTests : IDisposable
         Assert.Contains("tokens revoked since then", earlier.Talk, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_small_learner_causes_only_a_warning()
+    {
+        var output = new TestTerminal();
+
+        var space = RestoreSpace.Evaluate(NewRun(output), 100, [("n1", 300, 400, true), ("n2", 300, 200, false)]);
+
+        Assert.Contains("warning: the learner n2 needs", output.Talk, StringComparison.Ordinal);
+        Assert.Equal("  disk space is insufficient on 1 learner\n", space.Describe());
+    }
+
     private static Invocation NewRun(TestTerminal output, params string[] flags)
     {
         (Terminal terminal, var globals) = (output.Terminal, new Globals());
