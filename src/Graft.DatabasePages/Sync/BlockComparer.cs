@@ -5,6 +5,8 @@ internal sealed class BlockComparer(ITreeReader tree, BatchSender sender)
 {
     private const int Block = TreeBatch.BlockBytes;
     private const int ChunkBytes = 256 << 10;
+    private const int Samples = 8;
+    private const int SampleBytes = 128;
 
     private readonly byte[] _local = new byte[ChunkBytes];
     private readonly byte[] _replica = new byte[ChunkBytes];
@@ -68,6 +70,27 @@ internal sealed class BlockComparer(ITreeReader tree, BatchSender sender)
 
             return earlier.Count == 0 ? data : Math.Clamp(earlier.Peek().From, offset, data);
         }
+    }
+
+    /// <summary>Samples evenly spaced whole blocks below a size, and lists the offsets of those that differ.</summary>
+    internal List<long> ListChangedSamples(FileDraft staged, ILocalFile file, long size)
+    {
+        using ITreeContent? old = staged.Origin is { } origin ? tree.Open(origin) : null;
+        List<long> changed = [];
+        for (int sample = 0; sample < Samples && size >= Block; sample++)
+        {
+            long offset = ((size / Block) - 1) * sample / (Samples - 1) * Block;
+            ulong hash = staged.FindHash(offset);
+            int read = file.Read(offset, _local.AsSpan(0, hash == 0 ? SampleBytes : Block));
+            _replica.AsSpan((old?.Read(offset, _replica.AsSpan(0, SampleBytes)) ?? 0)..SampleBytes).Clear();
+            ReadOnlySpan<byte> local = _local.AsSpan(0, read);
+            if (hash == 0 ? !local.SequenceEqual(_replica.AsSpan(0, SampleBytes)) : staged.Hash(local) != hash)
+            {
+                changed.Add(offset);
+            }
+        }
+
+        return changed;
     }
 
     private async ValueTask StageChunkAsync(FileDraft staged, TreePath path, ITreeContent? old, long offset, int read)

@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Graft.DatabasePages;
 
 /// <summary>Finds the changes that produced no event. Not thread-safe.</summary>
-internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracker, FileStager files)
+internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracker, FileStager files, ClosedFiles closed)
 {
     // The number of names in one step of the periodic scan.
     private const int StepNames = 200;
@@ -13,15 +13,20 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
     // The large file that the periodic scan is comparing, as it was at the start, and the offset of the next slice.
     private (TreePath Path, LocalStatus Status, ulong Version, long Offset)? _comparison;
 
-    /// <summary>Whether a periodic scan is in progress.</summary>
+    /// <summary>Whether a scan is in progress.</summary>
     internal bool IsSweeping { get; private set; }
+
+    /// <summary>Whether the latest scan covers all roots, rather than only closed files.</summary>
+    internal bool IsPeriodic { get; private set; }
+
+    internal ClosedFiles Closed => closed;
 
     /// <summary>
     /// Begins a scan of all roots, which finds writes through memory mappings and new outside hard links.
     /// </summary>
     internal void BeginSweep()
     {
-        IsSweeping = true;
+        (IsSweeping, IsPeriodic) = (true, true);
         context.Manifest.BeginSweep();
         foreach (TreePath root in context.Roots)
         {
@@ -29,7 +34,14 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         }
     }
 
-    /// <summary>Continues the periodic scan for a short time.</summary>
+    /// <summary>Begins a scan of the files in <see cref="Closed"/>.</summary>
+    internal void BeginClosedSweep()
+    {
+        (IsSweeping, IsPeriodic) = (true, false);
+        Array.ForEach(Closed.BeginScan(), _remaining.Push);
+    }
+
+    /// <summary>Continues the scan for a short time.</summary>
     internal void Sweep()
     {
         try
@@ -52,7 +64,14 @@ internal sealed class DirectoryScanner(SyncContext context, ChangeTracker tracke
         if (_remaining.Count == 0 && _comparison is null)
         {
             IsSweeping = false;
-            context.Manifest.EndSweep(context.ListOtherRoots());
+            if (IsPeriodic)
+            {
+                context.Manifest.EndSweep(context.ListOtherRoots());
+            }
+            else
+            {
+                Closed.EndScan();
+            }
         }
     }
 

@@ -174,7 +174,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         _isRoundDue = _problem is null
             ? isDue || (isPauseOver && (_tracker.HasUnwatched || _round.HasYielded))
             : isPauseOver;
-        return _isRoundDue || _round.Scanner.IsSweeping || IsSweepDue();
+        return _isRoundDue || _round.Scanner.IsSweeping || _round.Scanner.Closed.IsDue || IsSweepDue();
     }
 
     /// <summary>Runs a round if one is due, and then a bounded amount of background work.</summary>
@@ -413,11 +413,18 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             _round.Scanner.BeginSweep();
         }
+        else if (!_round.Scanner.IsSweeping && _round.Scanner.Closed.IsDue)
+        {
+            _round.Scanner.BeginClosedSweep();
+        }
 
         if (_round.Scanner.IsSweeping)
         {
             _round.Scanner.Sweep();
-            Volatile.Write(ref _lastSweep, _context.Time.GetTimestamp());
+            if (_round.Scanner.IsPeriodic)
+            {
+                Volatile.Write(ref _lastSweep, _context.Time.GetTimestamp());
+            }
         }
     }
 

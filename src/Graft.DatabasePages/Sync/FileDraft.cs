@@ -38,6 +38,9 @@ internal sealed class FileDraft(ulong inode, TreePath? origin, long seed)
     /// <summary>Whether the last comparison covered only the ranges that were reported as written.</summary>
     internal bool IsPatched { get; set; }
 
+    /// <summary>Whether a writer has closed the file since the last publication.</summary>
+    internal bool WasClosed { get; set; }
+
     /// <summary>The number of the inode's written ranges that have been compared.</summary>
     internal int Ranges { get; set; }
 
@@ -47,6 +50,14 @@ internal sealed class FileDraft(ulong inode, TreePath? origin, long seed)
     /// <summary>Lists the byte ranges that contain all staged blocks.</summary>
     internal IEnumerable<(long From, long To)> ListStaged() =>
         _hashes.Keys.Select(static group => (group * GroupBlocks * Block, (group + 1) * GroupBlocks * Block));
+
+    /// <summary>Returns the hash of the staged block at an offset, or 0 if that block isn't staged.</summary>
+    internal ulong FindHash(long offset) =>
+        _hashes.TryGetValue(offset / Block / GroupBlocks, out ulong[]? hashes)
+            ? hashes[offset / Block % GroupBlocks]
+            : 0;
+
+    internal ulong Hash(ReadOnlySpan<byte> block) => Math.Max(1, XxHash3.HashToUInt64(block, seed));
 
     /// <summary>Returns whether a block must be staged, and then assumes that it will be.</summary>
     internal bool TryUpdate(long offset, ReadOnlySpan<byte> local, ReadOnlySpan<byte> inOrigin)
@@ -59,7 +70,7 @@ internal sealed class FileDraft(ulong inode, TreePath? origin, long seed)
         }
 
         hashes ??= _hashes[group] = new ulong[GroupBlocks];
-        hashes[at] = Math.Max(1, XxHash3.HashToUInt64(local, seed));
+        hashes[at] = Hash(local);
         Blocks += staged == 0 ? 1u : 0;
         return hashes[at] != staged;
     }

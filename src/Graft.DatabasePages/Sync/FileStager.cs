@@ -71,7 +71,15 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
             || (seen.IsScanned && (!isStampEqual || staged.IsPatched || tracker.IsRecent(status)));
         bool isWritten =
             seen.Changes.WrittenAt > staged.ReadAt || _written.GetValueOrDefault(staged.Inode)?.Count > staged.Ranges;
-        if (!isUnknown && !isWritten && !mayBeMapped && isStampEqual)
+
+        // Ranges omit the writes of outside processes, so a close triggers a check of the other contents. Sampling
+        // precedes the request for ranges, which therefore include every tracked write that a sample has seen.
+        long known = staged.Stamp?.Size ?? 0;
+        staged.WasClosed |= isClosed;
+        isUnknown |= isClosed && known <= context.SmallFileBytes;
+        List<long> changed =
+            isClosed && !isUnknown ? _comparer.ListChangedSamples(staged, file, Math.Min(known, status.Size)) : [];
+        if (!isUnknown && !isWritten && !mayBeMapped && isStampEqual && changed.Count == 0)
         {
             return status;
         }
@@ -82,10 +90,13 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
         {
             AddWritten(staged.Inode, await application.TakeWrittenAsync(file, cancellation) ?? [Everything]);
             (ranges, status) = (_written[staged.Inode][staged.Ranges..], file.Stat());
+
+            // Nothing took the ranges while the file was small, so they are stale.
+            isUnknown |= known <= context.SmallFileBytes / 16;
+            isUnknown |= !changed.TrueForAll(offset => OverlapsBlock(ranges, offset));
         }
 
         // Nothing reports writes through a mapping, or a truncation by an outside process.
-        long known = staged.Stamp?.Size ?? 0;
         isUnknown |= ranges.Count == 0 && (status.Size < known || (status.Size == known && mayBeMapped));
         ranges.Add(isUnknown ? Everything : (Math.Min(known, status.Size), long.MaxValue));
         (staged.Stamp, staged.ExpectedSince) = (null, null);
@@ -139,6 +150,9 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
 
     /// <summary>Forgets all files, because their uploads are discarded.</summary>
     internal void Abort() => _byInode = [];
+
+    private static bool OverlapsBlock(List<(long From, long To)> ranges, long offset) =>
+        ranges.Exists(range => range.From < offset + TreeBatch.BlockBytes && range.To > offset);
 
     private bool IsExpected(FileDraft staged) =>
         staged.ExpectedSince is { } since && context.Time.GetElapsedTime(since) < ArrivalTimeout;

@@ -44,7 +44,7 @@ internal sealed class SyncRound
         _inodes = new EntryInodes(context.Tree);
         _files = new FileStager(context, tracker, _inodes, _sender);
         _reader = new DraftReader(context, tracker, _files, _inodes);
-        Scanner = new DirectoryScanner(context, tracker, _files);
+        Scanner = new DirectoryScanner(context, tracker, _files, new ClosedFiles(_inodes, context.Time));
     }
 
     internal DirectoryScanner Scanner { get; }
@@ -296,6 +296,10 @@ internal sealed class SyncRound
         {
             // The periodic scan and the end of the run compare the rest of the file.
             _context.Manifest.Forget(node.Path, node.Status);
+            if (node.File is { WasClosed: true })
+            {
+                Scanner.Closed.Add(node.Status.Inode);
+            }
         }
         else if (entry.Kind is TreeEntryKind.File or TreeEntryKind.Link)
         {

@@ -77,6 +77,92 @@ public sealed partial class DirectorySyncTests
         Assert.InRange(_files.ReadBytes - before, 0, TreeBatch.BlockBytes);
     }
 
+    [Theory]
+    [InlineData(3 * Small, 0, false)]
+    [InlineData(3 * Small, 0, true)]
+    [InlineData(3 * Small, 10, false)]
+    [InlineData(Small, 10, false)]
+    public async Task A_commit_waits_for_all_of_an_outside_copy_over_a_file(int size, int tracked, bool closesLate)
+    {
+        ModelInode file = await CommitTrackedAsync(size);
+
+        _files.Write(file, [.. Enumerable.Repeat((byte)2, 4 * Small)], tracked == 0 ? [] : [(0, tracked)]);
+        await (closesLate ? CommitAsync() : Task.CompletedTask);
+        _files.Close(Open(file), Parent);
+        await CommitAsync();
+
+        Assert.Equal(file.Data, _log.Read(file.Path));
+    }
+
+    [Fact]
+    public async Task The_stale_ranges_of_a_small_file_are_ignored_when_it_grows()
+    {
+        ModelInode file = await CommitTrackedAsync(100);
+
+        _files.Write(file, [.. Enumerable.Repeat((byte)2, 4 * Small)], [(50, 60)]);
+        await CommitAsync();
+        long before = _files.ReadBytes;
+        await _sync.EndAsync(mayFlush: true, CancellationToken.None);
+
+        Assert.Equal(file.Data, _log.Read(file.Path));
+
+        // The end of a run reads every file that was only partly compared.
+        Assert.Equal(before, _files.ReadBytes);
+    }
+
+    [Fact]
+    public async Task An_outside_copy_over_staged_blocks_is_published_whole()
+    {
+        ModelInode file = WriteLarge(_files.Root, "a");
+        _supervisor.Settling = () =>
+        {
+            _supervisor.Settling = null;
+            _files.Write(file, new byte[4 * Small], reported: []);
+            _files.Close(Open(file), Parent);
+        };
+
+        await CommitAsync();
+
+        Assert.Equal(file.Data, _log.Read(file.Path));
+    }
+
+    [Theory]
+    [InlineData(Small, 0)]
+    [InlineData(20 * Small, 50)]
+    public async Task An_unreported_byte_is_sent_at_the_close_or_soon_after_it_in_a_large_file(int size, int polls)
+    {
+        ModelInode file = await CommitTrackedAsync(size);
+        byte[] edited = [.. file.Data, 1];
+        edited[5000] = 2;
+
+        _files.Write(file, edited, reported: []);
+        _files.Close(Open(file), Parent);
+        await CommitAsync();
+        _files.Rename(file, _files.Root, "renamed");
+        await CommitAsync();
+        await PollRepeatedlyAsync(polls);
+
+        Assert.Equal(edited, _log.Read(file.Path));
+    }
+
+    [Fact]
+    public async Task A_large_log_that_is_closed_before_every_commit_is_rarely_compared()
+    {
+        ModelInode log = await CommitTrackedAsync(20 * Small);
+        long before = _files.ReadBytes;
+
+        for (int line = 0; line < 30; line++)
+        {
+            _files.Write(log, [(byte)line, .. log.Data.AsSpan(1), 2], [(0, 1)]);
+            _files.Close(Open(log), Parent);
+            await CommitAsync();
+            await PollRepeatedlyAsync(5);
+        }
+
+        Assert.Equal(log.Data, _log.Read(log.Path));
+        Assert.InRange(_files.ReadBytes - before, log.Data.Length, 2 * log.Data.Length);
+    }
+
     [Fact]
     public async Task A_commit_waits_for_writes_to_a_temporary_file_after_it_was_linked()
     {
@@ -128,6 +214,23 @@ public sealed partial class DirectorySyncTests
     {
         file.Descriptors.Add(new ModelDescriptor(file, isAppend: false) { Processes = { Parent } });
         return file.Descriptors[^1];
+    }
+
+    private async Task<ModelInode> CommitTrackedAsync(int size)
+    {
+        ModelInode file = _files.Add(_files.Root, "file", LocalKind.File);
+        _files.Write(file, [.. Enumerable.Repeat((byte)1, size)], reported: []);
+        await CommitAsync();
+        return file;
+    }
+
+    private async Task PollRepeatedlyAsync(int count)
+    {
+        for (int poll = 0; poll < count; poll++)
+        {
+            _clock.Advance(TimeSpan.FromMilliseconds(20));
+            await (_sync.Poll() ? _sync.WorkAsync(CancellationToken.None) : Task.CompletedTask);
+        }
     }
 
     private ModelInode Link(string name)
