@@ -34,9 +34,22 @@ public sealed class NodeWorldTests
         var faults = new SortedDictionary<string, long>(StringComparer.Ordinal);
         var marks = new HashSet<string>(StringComparer.Ordinal);
         (long acknowledged, long reads) = (0, 0);
-        int seeds = TestTier.Size(quick: 6, all: 20);
-        for (ulong seed = 1001; seed < 1001 + (ulong)seeds; seed++)
+        string[] rare =
+        [
+            nameof(NodeMark.MajorityServed),
+            nameof(NodeMark.LossHealed),
+            nameof(NodeMark.PartSufficed),
+            nameof(NodeMark.MajorityLost),
+            nameof(NodeMark.StateRotted),
+            nameof(NodeMark.StateGivenUp),
+            nameof(NodeMark.ApplyHaltedByDisk),
+        ];
+
+        // Any change in timing moves the rare events to other seeds, so the full sample grows until it has them all.
+        int seeds = 0;
+        while (seeds < TestTier.Size(quick: 6, all: 20) || (TestTier.IsAll && seeds < 100 && !marks.IsSupersetOf(rare)))
         {
+            ulong seed = 1001 + (ulong)seeds++;
             NodeSeedReport report = NodeWorld.Run(seed, new NodeRunSettings { Seconds = 5, HasRollouts = false });
             Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
             (acknowledged, reads) = (acknowledged + report.Acknowledged, reads + report.ReadsServed);
@@ -60,16 +73,7 @@ public sealed class NodeWorldTests
         // Twenty seeds may miss a few rare faults. The swarm command counts all faults and their effects.
         NodeFault[] missing = [.. Enum.GetValues<NodeFault>().Where(fault => !faults.ContainsKey(fault.ToString()))];
         Assert.True(missing.Length <= 5, $"These never happened: {string.Join(", ", missing)}");
-        NodeMark[] losses =
-        [
-            NodeMark.MajorityServed,
-            NodeMark.LossHealed,
-            NodeMark.PartSufficed,
-            NodeMark.MajorityLost,
-        ];
-        Assert.All(losses, mark => Assert.Contains(mark.ToString(), marks));
-        NodeMark[] states = [NodeMark.StateRotted, NodeMark.StateGivenUp, NodeMark.ApplyHaltedByDisk];
-        Assert.All(states, mark => Assert.Contains(mark.ToString(), marks));
+        Assert.All(rare, mark => Assert.Contains(mark, marks));
     }
 
     [Fact]
