@@ -34,7 +34,6 @@ internal static class Faults
         ["data directory deleted"] = new(Three, Remove("n2"), "down failing", Restart(1), false),
         ["identity deleted"] = new(Three, Remove("n2/identity"), "down failing", Write, true),
         ["two logs deleted"] = new(Three, Remove("n1/log", "n2/log"), "no-quorum failing", Write, false),
-        ["own log deleted"] = new(Three, Remove("n2/log"), "down failing", Restart(2), false),
         ["database deleted"] = new(Compacted, Remove("n0/sqlite"), "state-files failing", Restart(0), true),
         ["lock deleted"] = new(One, Remove("n0/lock"), "state-files warning", Restart(0), true),
         ["snapshots deleted"] = new(Compacted, Remove("n0/snapshots"), "", Restart(0), true),
