@@ -427,12 +427,13 @@ internal sealed class ApplyPipeline
     internal void ResetSnapshotBytes() => BytesSinceSnapshot = 0;
 
     /// <summary>Restores the state from a snapshot.</summary>
-    internal void Restore(EntryId snapshot)
+    internal void Restore(EntryId snapshot, Action? freeSpace = null)
     {
         BeginRestoring(snapshot, _core.NewestSnapshot?.Bytes ?? 0);
         RestoreProgress progress = _installing;
         _services.Lane.Post(() =>
         {
+            freeSpace?.Invoke();
             var content = new SnapshotContentReader(_services.Snapshots.Open(_settings.Group, snapshot));
             progress.Follow(content);
             _applier.Submit(new RestoreRequest(snapshot, content, _view.Now.IsWitness));

@@ -234,14 +234,14 @@ internal sealed class Snapshotter
             return;
         }
 
-        PruneOlder(_services.SnapshotLane, now);
+        _services.SnapshotLane.Post(PreparePruning(now));
     }
 
-    private void PruneOlder(BackgroundIoQueue queue, Instant now)
+    private Action PreparePruning(Instant now)
     {
         EntryId newest = Newest;
         (_pruned, _isPruning) = ((newest, now + PrunePause), true);
-        queue.Post(() =>
+        return () =>
         {
             try
             {
@@ -253,7 +253,7 @@ internal sealed class Snapshotter
             }
 
             _isPruning = false;
-        });
+        };
     }
 
     /// <summary>Handles a state machine that does not support snapshots.</summary>
@@ -531,14 +531,10 @@ internal sealed class Snapshotter
         }
         else
         {
-            // The restored state needs the space of the older snapshots. The restore starts on the same queue.
+            // The restored state needs the space of the older snapshots.
             Instant now = _services.Deadlines.Now;
-            if (DiskBudget.IsTight(_services.Disk.Measure(now), installed.Bytes))
-            {
-                PruneOlder(_services.Lane, now);
-            }
-
-            _apply.Restore(installed.Last);
+            bool isTight = DiskBudget.IsTight(_services.Disk.Measure(now), installed.Bytes);
+            _apply.Restore(installed.Last, isTight ? PreparePruning(now) : null);
         }
     }
 
