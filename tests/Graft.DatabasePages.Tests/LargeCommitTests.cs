@@ -86,8 +86,11 @@ public sealed class LargeCommitTests
                     var log = new PageLog(new GroupPageWriter(nodes.Leader.Group()), world.Time);
                     await log.SwitchAsync(CancellationToken.None);
                     PageRun run = await log.BeginRunAsync(CancellationToken.None);
+
+                    // A small transaction fills the shared buffer pool, which earlier tests may or may not have done.
+                    await CommitAsync(world, run, 1, 2 * MessagePages, new MemoryWatch(root));
                     watch.Begin();
-                    for (ulong number = 1; number <= 2; number++)
+                    for (ulong number = 2; number <= 3; number++)
                     {
                         await CommitAsync(world, run, number, size, watch);
                     }
@@ -98,7 +101,7 @@ public sealed class LargeCommitTests
                 clockMoves: true
             );
             TestContext.Current.TestOutputHelper?.WriteLine($"{Megabytes} MiB: {watch}");
-            Assert.InRange(watch.Most, 0, 32 << 20);
+            Assert.InRange(watch.Most, 0, 25 << 20);
         }
         finally
         {
