@@ -30,7 +30,7 @@ internal sealed partial class BatchTransaction
     {
         session.RollBack();
         session.Hooks.Ids?.EndCall();
-        _executor.ForgetCalls();
+        _executor.Calls.ForgetCalls();
         if (exception.IsOfIndex)
         {
             Refuse(entry, exception.Code, session.Errors.CorruptFullTextIndex(exception.Message));

@@ -21,7 +21,11 @@ internal sealed partial class BatchTransaction
     internal bool TryApplyShallow(ReadOnlyMemory<byte> command, in AppliedAt at, [NotNullWhen(true)] out byte[]? answer)
     {
         answer = null;
-        if (engineConfig.InForce is null || AuthorizeSender(ref command) is not null || !_executor.IsShallow(command))
+        if (
+            engineConfig.InForce is null
+            || AuthorizeSender(ref command) is not null
+            || !_executor.Shallow.IsShallow(command)
+        )
         {
             return false;
         }

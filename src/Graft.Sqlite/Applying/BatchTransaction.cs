@@ -58,10 +58,10 @@ internal sealed partial class BatchTransaction(
     /// </summary>
     internal string? VacuumTarget { get; set; }
 
-    /// <inheritdoc cref="OpenCalls.IsCheck"/>
+    /// <inheritdoc cref="CallExecutor.IsCheck"/>
     internal bool IsCheck
     {
-        set => _executor.IsCheck = value;
+        set => _executor.Calls.IsCheck = value;
     }
 
     private SqlCommandKind LastKind => session.Rules.LastCommand;
@@ -399,7 +399,7 @@ internal sealed partial class BatchTransaction(
             }
 
             return entry.Kind == SqlCommandKind.Transaction
-                    ? new TransactionReplay(_executor, session.Hooks.OpenIds, session.Rules).Run(
+                    ? new TransactionReplay(_executor.Calls, session.Hooks.OpenIds, session.Rules).Run(
                         entry.Body,
                         entry.At,
                         entry.Skipped

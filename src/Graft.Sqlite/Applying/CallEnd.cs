@@ -7,7 +7,7 @@ internal enum CallEnd
     Done,
 
     /// <summary>
-    /// The call must be retried at a higher value level (<see cref="EntryExecutor.Level"/>). The whole transaction has
+    /// The call must be retried at a higher value level (<see cref="CallExecutor.Level"/>). The whole transaction has
     /// been rolled back.
     /// </summary>
     Rises,

@@ -17,6 +17,8 @@ internal sealed class CarriedConnection(WriterSession session)
     /// <summary>The pragmas as of the last statement.</summary>
     internal PragmaFlags Pragmas { get; private set; }
 
+    internal bool IsQueryOnly => Pragmas.HasFlag(PragmaFlags.QueryOnly);
+
     /// <summary>Whether the temporary objects are exempt from the rules for single requests.</summary>
     internal bool OwnsTemporary =>
         _known is not null && (_known.Future != ConnectionFuture.OneShot || _before.Objects.Count > 0);

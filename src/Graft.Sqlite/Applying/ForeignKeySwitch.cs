@@ -18,20 +18,6 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     internal bool RanWithout { get; private set; }
 
     /// <summary>
-    /// Whether a first run of the entry left violations. The entry is then retried, and pre-existing violations are
-    /// counted first.
-    /// </summary>
-    internal bool MayBeBroken { get; set; }
-
-    /// <summary>
-    /// The number of violations per pair of child and parent tables before foreign keys were turned off.
-    /// </summary>
-    internal Dictionary<string, long> BrokenBefore { get; set; } = [];
-
-    /// <summary>The violating rows before foreign keys were turned off; null if they were only counted.</summary>
-    internal BrokenRows? RowsBefore { get; set; }
-
-    /// <summary>
     /// Whether the entry dropped a table while deferred violations were pending, so that SQLite's count of violations
     /// may be too high.
     /// </summary>
@@ -39,6 +25,14 @@ internal sealed class ForeignKeySwitch(WriterSession session)
 
     /// <summary>Whether the entry created or renamed a table while foreign keys were off.</summary>
     internal bool MayBeRebuilding { get; set; }
+
+    // The setting is read from the database, so that the writer, a transaction's fork and a replay all agree.
+    internal bool DropsWithoutCascade => session.Rules.DropsWithoutCascade && !session.ReadDropTableCascade();
+
+    // A table rebuild creates the indexes of the new table last, perhaps in a later request. Until then, SQLite can't
+    // check a foreign key that needs one of those indexes ("foreign key mismatch"). Rejecting this step would leave the
+    // migration stuck after the DROP TABLE.
+    internal bool SkipsMismatchedKeys => MayBeRebuilding && DropsWithoutCascade;
 
     /// <summary>Resets the state for a new entry, with foreign keys on.</summary>
     internal void Begin() => IsOff = WasOff = RanWithout = IsCountStale = MayBeRebuilding = false;
@@ -51,6 +45,35 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     {
         _isOffForStatement = true;
         Configure(isOff: true);
+    }
+
+    /// <summary>
+    /// Keeps <c>DROP TABLE</c> from affecting other tables (docs/internals/sqlite.md, F4). Must be called before the
+    /// first statement of the text is compiled: if foreign keys are on at that time, SQLite adds a <c>DELETE</c> of all
+    /// rows, which runs foreign key actions (sqlite3FkDropTable in fkey.c).
+    /// </summary>
+    internal void SuspendIfRebuilding(ReadOnlySpan<byte> sql, bool keepsReferences)
+    {
+        if (!session.Rules.DropsWithoutCascade || !session.EnforcesForeignKeys)
+        {
+            return;
+        }
+
+        if (IsOff)
+        {
+            MayBeRebuilding |= RebuildStatements.IsCreateTable(sql) || RebuildStatements.IsRenameTable(sql);
+            return;
+        }
+
+        // A rebuild that renames the old table first relies on legacy_alter_table to leave references to that table
+        // unchanged. SQLite does that only while foreign keys are off (renameTableFunc in alter.c).
+        bool isDrop = RebuildStatements.IsDropTable(sql);
+        if ((isDrop || (keepsReferences && RebuildStatements.IsRenameTable(sql))) && DropsWithoutCascade)
+        {
+            // An account with limited permissions can't drop a table, and must not trigger a check of all tables.
+            IsCountStale |= isDrop && session.Hooks.Authorizer.Rights is null && session.HasOpenForeignKeys();
+            SuspendForStatement();
+        }
     }
 
     /// <summary>Reverts <see cref="SuspendForStatement"/>, if it was called.</summary>

@@ -15,7 +15,7 @@ internal static class RecordedCalls
     /// <returns>The outcome; never <see cref="CallEnd.Rises"/>.</returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
     internal static CallEnd Run(
-        EntryExecutor executor,
+        CallExecutor executor,
         in TransactionHead head,
         IReadOnlyList<TransactionCall> calls,
         bool isAgain,

@@ -14,9 +14,6 @@ internal sealed class StatementModes(WriterSession session)
     /// <summary>Whether triggers can fire themselves, and replaced rows fire delete triggers.</summary>
     internal bool TriggersRecurse { get; private set; }
 
-    /// <summary>The ordinal from which each statement in a client's transaction gets its own savepoint.</summary>
-    internal int SavesFrom { get; set; }
-
     /// <summary>Sets whether references to a table are left unchanged when the table is renamed.</summary>
     internal void SetLegacyAlterTable(bool isOn)
     {

@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The transaction commits only if every call produces the result that the client saw. Otherwise nothing is applied.
 /// </remarks>
-internal sealed class TransactionReplay(EntryExecutor executor, IRowIdListener? ids, SqlRules rules)
+internal sealed class TransactionReplay(CallExecutor executor, IRowIdListener? ids, SqlRules rules)
 {
     /// <summary>The maximum time between the start of a transaction and the timestamp of its log entry.</summary>
     internal static readonly TimeSpan AgeMax = TimeSpan.FromMinutes(15);

@@ -17,7 +17,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private const long CheckedStepsMax = 100_000;
     private const long CheckedBytesMax = 256 << 10;
 
-    private readonly EntryExecutor _executor = new(session) { IsForked = true };
+    private readonly EntryExecutor _executor = new(session, isForked: true);
     private readonly List<TransactionCall> _calls = [];
     private readonly CompileCostPrecheck? _costPrecheck = session.Rules.ReadsAsSqlite
         ? null
@@ -39,11 +39,11 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// Whether the transaction may have written, other than to temporary tables. If not, all reads came from the
     /// initial snapshot and there is nothing to commit.
     /// </summary>
-    internal bool HasWritten => _executor.HasWritten;
+    internal bool HasWritten => _executor.Calls.HasWritten;
 
     /// <summary>Whether a commit has something to apply, to return or to reject.</summary>
     internal bool NeedsCommit =>
-        HasWritten || _executor.MustReturnTemporary || _executor.WhyNotDiscardTemporary is not null;
+        HasWritten || _executor.Calls.MustReturnTemporary || _executor.Calls.WhyNotDiscardTemporary is not null;
 
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;
@@ -52,7 +52,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal long CommandBytes { get; private set; }
 
     /// <summary>Whether <see cref="WhyNotCommit"/> and <see cref="RollBack"/> need little stack.</summary>
-    internal bool EndsShallow => !_head.ForeignKeysOff && _executor.HasShallowSchema;
+    internal bool EndsShallow => !_head.ForeignKeysOff && _executor.Shallow.HasShallowSchema;
 
     public void Dispose() => _executor.Dispose();
 
@@ -84,7 +84,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
 
         (_schemaNumber, _mustReload) = (head.SchemaNumber, false);
         session.LimitTo(rights);
-        _executor.BeginCalls(_head, isAgain: false);
+        _executor.Calls.BeginCalls(_head, isAgain: false);
     }
 
     /// <summary>Runs a call and records it.</summary>
@@ -106,22 +106,22 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
             return EndCall(CallEnd.Rises);
         }
 
-        _executor.UpdateSchema();
+        _executor.Calls.UpdateSchema();
         if (_costPrecheck?.WhyNotCall(call, session.Names) is { } reason)
         {
-            ReadOnlyMemory<byte> rejection = _executor.UndoCalls(ResultCode.TooBig, reason);
+            ReadOnlyMemory<byte> rejection = _executor.Calls.UndoCalls(ResultCode.TooBig, reason);
             RollBack();
             return rejection;
         }
 
-        _executor.Pieces = pieces;
+        _executor.Calls.Pieces = pieces;
         try
         {
             return Run(new TransactionCall(call));
         }
         finally
         {
-            _executor.Pieces = null;
+            _executor.Calls.Pieces = null;
         }
     }
 
@@ -134,7 +134,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     {
         Invariant.Check(IsOpen && !call.IsEmpty);
         answer = default;
-        if (_costPrecheck is not null || !_executor.IsShallowCall(call))
+        if (_costPrecheck is not null || !_executor.Shallow.IsShallowCall(call))
         {
             return false;
         }
@@ -178,7 +178,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// Returns the result of a commit that changes only temporary objects, and so needs no command. Call after
     /// <see cref="WhyNotCommit"/>.
     /// </summary>
-    internal byte[] LocalResult() => _executor.CommitResult();
+    internal byte[] LocalResult() => _executor.Calls.CommitResult();
 
     /// <summary>Returns the calls that have been recorded.</summary>
     internal TransactionCall[] CopyCalls() => [.. _calls];
@@ -188,7 +188,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// <returns>Null if the last call failed, or if the transaction is too large to check.</returns>
     internal byte[]? CheckCommand(string? user) =>
         IsOpen
-        && !_executor.HasFailed
+        && !_executor.Calls.HasFailed
         && _calls.Count <= CheckedCallsMax
         && StepsTaken <= CheckedStepsMax
         && CommandBytes <= CheckedBytesMax
@@ -208,10 +208,10 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// <exception cref="SqliteException">The copy can no longer be read. The transaction is lost.</exception>
     internal SqlFailure? Replay(TransactionCall[] calls)
     {
-        _executor.UndoCalls(ResultCode.Abort, "");
+        _executor.Calls.UndoCalls(ResultCode.Abort, "");
         _calls.AddRange(calls);
         CommandBytes = calls.Sum(static call => (long)call.Body.Length + call.RecordedResults.Length);
-        if (RecordedCalls.Run(_executor, _head, _calls, isAgain: false, out int at) == CallEnd.Done)
+        if (RecordedCalls.Run(_executor.Calls, _head, _calls, isAgain: false, out int at) == CallEnd.Done)
         {
             return null;
         }
@@ -233,7 +233,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         }
 
         session.RollBack();
-        _mustReload |= _executor.ForgetCalls() || session.SchemaChanged;
+        _mustReload |= _executor.Calls.ForgetCalls() || session.SchemaChanged;
         session.SchemaChanged = false;
         session.LimitTo(null);
         IsOpen = false;
@@ -243,8 +243,8 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private ReadOnlyMemory<byte> ExplainMissingTable(ReadOnlyMemory<byte> answer)
     {
         if (
-            !_executor.HasFailed
-            || _executor.HasConnection
+            !_executor.Calls.HasFailed
+            || _executor.Calls.HasConnection
             || !session.ReplicatesEffects
             || session.Temporary.IsUsed
             || session.Hooks.Authorizer.Rights is not null
@@ -278,7 +278,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private CallEnd BeginCall(TransactionCall call)
     {
         Invariant.Check(IsOpen);
-        CallEnd end = _executor.RunCall(call);
+        CallEnd end = _executor.Calls.RunCall(call);
         _calls.Add(call);
         return end;
     }
@@ -289,13 +289,13 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         TransactionCall call = _calls[at];
         if (end == CallEnd.Rises)
         {
-            call.Level = _executor.Level;
-            end = RecordedCalls.Run(_executor, _head, _calls, isAgain: true, out at);
+            call.Level = _executor.Calls.Level;
+            end = RecordedCalls.Run(_executor.Calls, _head, _calls, isAgain: true, out at);
         }
 
         if (end == CallEnd.Done)
         {
-            (call.Digest, call.RecordedResults) = (_executor.AnswerDigest, _executor.TakeRecorded());
+            (call.Digest, call.RecordedResults) = (_executor.Calls.AnswerDigest, _executor.Calls.TakeRecorded());
             call.Body = session.Hooks.Ids?.Written(call.Body) ?? call.Body;
             CommandBytes += call.Body.Length + call.RecordedResults.Length;
             if (session.Temporary.IsUsed)
@@ -304,15 +304,15 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
             }
 
             ReleaseMemory();
-            return ExplainMissingTable(_executor.TakeAnswer());
+            return ExplainMissingTable(_executor.Calls.TakeAnswer());
         }
 
         // On a retry, earlier calls must produce the results that the client already saw. Otherwise the transaction
         // cannot continue.
         ReadOnlyMemory<byte> answer =
             end == CallEnd.Differs
-                ? _executor.UndoCalls(ResultCode.BusySnapshot, session.Errors.ResultConflict(at, _calls.Count))
-                : _executor.TakeAnswer();
+                ? _executor.Calls.UndoCalls(ResultCode.BusySnapshot, session.Errors.ResultConflict(at, _calls.Count))
+                : _executor.Calls.TakeAnswer();
         RollBack();
         return answer;
     }

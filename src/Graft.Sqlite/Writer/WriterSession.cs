@@ -160,6 +160,14 @@ internal sealed class WriterSession : IDisposable
     /// <summary>Whether the session uses and returns the <see cref="ConnectionState"/> of a request.</summary>
     internal bool CarriesConnections => ReplicatesEffects && Rules.CarriesConnections;
 
+    /// <summary>Whether the memory of a statement is bounded by an estimate.</summary>
+    /// <remarks>
+    /// An estimate is needed where every node must reach the same result, and where nothing measures the real use. An
+    /// observed execution repeats one that has fit into the leader's memory.
+    /// </remarks>
+    internal bool EstimatesMemory =>
+        !(ReplicatesEffects && Rules.MeasuresMemory && (MemoryScope.Current is not null || Hooks.Observer is not null));
+
     internal TemporarySchema Temporary => Hooks.Authorizer.Temporary;
 
     /// <inheritdoc cref="DeferredKeys.AreEnforced"/>
@@ -474,6 +482,15 @@ internal sealed class WriterSession : IDisposable
         using SqliteStatement read = Connection.Prepare("SELECT value FROM _graft_setting WHERE name=?1");
         read.BindText(1, Encoding.UTF8.GetBytes(name));
         return read.StepOrThrow() ? Encoding.UTF8.GetString(read.Bytes(0)) : null;
+    }
+
+    internal bool HasTable(string table)
+    {
+        using SqliteStatement find = Connection.Prepare(
+            "SELECT 1 FROM sqlite_master WHERE type='table' AND name=?1 COLLATE NOCASE"
+        );
+        find.BindText(1, NameText.Bytes(table));
+        return find.StepOrThrow();
     }
 
     /// <summary>Stores a chunk of an upload.</summary>

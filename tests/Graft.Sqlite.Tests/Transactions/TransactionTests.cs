@@ -305,7 +305,7 @@ public sealed class TransactionTests
         var head = new TransactionHead(TestDatabase.Start, 1, SqlRequest.DefaultStepBudget, ForeignKeysOff: false);
         database.Writer.Begin();
 
-        Assert.Equal(CallEnd.Done, RecordedCalls.Run(executor, head, calls, isAgain: false, out _));
+        Assert.Equal(CallEnd.Done, RecordedCalls.Run(executor.Calls, head, calls, isAgain: false, out _));
 
         Assert.Equal("0 2 2", string.Join(' ', calls.Select(static call => call.Level)));
         database.Writer.RollBack();

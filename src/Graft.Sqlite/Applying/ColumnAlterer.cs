@@ -1,43 +1,55 @@
 namespace Graft.Sqlite;
 
-/// <content>
+/// <summary>
 /// Runs libSQL's <c>ALTER COLUMN</c> as a rebuild of the table (docs/internals/sqlite-effects.md, "ALTER COLUMN").
-/// </content>
-internal sealed partial class EntryExecutor
+/// </summary>
+internal sealed class ColumnAlterer(
+    WriterSession session,
+    EntryProgress progress,
+    AttemptOutcome outcome,
+    EntryBudget budget,
+    CarriedConnection client,
+    SchemaTracker schema,
+    ForeignKeySwitch foreignKeys,
+    ForeignKeyScanner scanner,
+    StatementStepper stepper
+)
 {
+    private readonly WriteAuthorizer _authorizer = session.Hooks.Authorizer;
+
     // Returns whether the column was altered. Otherwise the statement has had no effect.
-    private bool AlterColumn(ColumnAlteration alteration)
+    internal bool Run(ColumnAlteration alteration)
     {
-        _ordinal++;
+        progress.Ordinal++;
         string folded = NameText.Fold(alteration.Table);
         SchemaObject table = session.Names.Objects.FirstOrDefault(each => each.IsRelation && each.FoldedName == folded);
         if (WhyNotAlter(alteration, table) is var (code, reason))
         {
-            Fail(code, reason);
+            outcome.Fail(code, reason);
             return false;
         }
 
         if (alteration.ApplyTo(table.Sql) is not { } definition)
         {
-            Fail(ResultCode.Error, SqliteMessages.NoSuchColumn(alteration.Column));
+            outcome.Fail(ResultCode.Error, SqliteMessages.NoSuchColumn(alteration.Column));
             return false;
         }
 
         if (WhyNotDefine(table with { Sql = definition }) is { } forbidden)
         {
-            Fail(ResultCode.Authorization, forbidden);
+            outcome.Fail(ResultCode.Authorization, forbidden);
             return false;
         }
 
-        if (!PayForSchema(StatementTraits.ChangesSchema))
+        if (!budget.PayForSchema(StatementTraits.ChangesSchema))
         {
             return false;
         }
 
-        _traits |= StatementTraits.ChangesSchema | StatementTraits.WritesMain;
-        (_calls.HaveWritten, _schemaStale, session.SchemaChanged) = (true, true, true);
-        _foreignKeys.BeginStatement();
-        _foreignKeys.MayBeRebuilding |= _foreignKeys.IsOff;
+        progress.Traits |= StatementTraits.ChangesSchema | StatementTraits.WritesMain;
+        (progress.HasWritten, schema.IsStale, session.SchemaChanged) = (true, true, true);
+        foreignKeys.BeginStatement();
+        foreignKeys.MayBeRebuilding |= foreignKeys.IsOff;
         session.Temporary.MarkUsed();
         session.Capture?.SuspendUntilReload(table.Name);
         session.Single.Begin();
@@ -51,7 +63,7 @@ internal sealed partial class EntryExecutor
         finally
         {
             session.Temporary.RebuiltTable = null;
-            _foreignKeys.EndStatement();
+            foreignKeys.EndStatement();
         }
 
         session.Hooks.RestoreState(before);
@@ -60,15 +72,15 @@ internal sealed partial class EntryExecutor
 
     private (int Code, string Reason)? WhyNotAlter(ColumnAlteration alteration, SchemaObject table)
     {
-        string? schema = alteration.Schema is null ? null : NameText.Fold(alteration.Schema);
+        string? database = alteration.Schema is null ? null : NameText.Fold(alteration.Schema);
         return !session.ReplicatesEffects ? (ResultCode.Authorization, SqlErrors.AlterColumnNeedsEffects)
             : alteration.Error is { } error ? (ResultCode.Error, error)
-            : IsQueryOnly ? (ResultCode.ReadOnly, ConnectionErrors.QueryOnly)
+            : client.IsQueryOnly ? (ResultCode.ReadOnly, ConnectionErrors.QueryOnly)
             : _authorizer.Rights is { } rights ? (ResultCode.Authorization, rights.SchemaChangeError())
             : OwnNames.IsOurs(alteration.Table) ? (ResultCode.Authorization, session.Errors.ReservedName)
             : session.Temporary.Has(NameText.Fold(alteration.Table))
                 ? (ResultCode.Error, SqlErrors.AlterColumnOfTemporary(alteration.Table))
-            : table.Name is null || schema is not (null or "main")
+            : table.Name is null || database is not (null or "main")
                 ? (ResultCode.Error, SqliteMessages.NoSuchTable(alteration.Schema, alteration.Table))
             : table.RootPage == 0 || OwnNames.BeginsWith(table.Name, "sqlite_"u8)
                 ? (ResultCode.Error, SqlErrors.AlterColumnOfOther(alteration.Table))
@@ -95,7 +107,7 @@ internal sealed partial class EntryExecutor
 
     private bool EndRebuild(ColumnAlteration alteration, (int Code, string Message)? failure)
     {
-        if (_lost is not null || _mustRetry || Refusal is not null)
+        if (outcome.IsAbandoned)
         {
             // The whole entry is rolled back, including the savepoint.
             return false;
@@ -104,13 +116,13 @@ internal sealed partial class EntryExecutor
         if (failure is not var (code, message))
         {
             session.Single.Release();
-            WriteChange(0);
+            outcome.WriteChange(0);
             return true;
         }
 
-        UndoWithin(session.Single);
+        schema.UndoWithin(session.Single);
         bool isOfRow = ResultCode.Primary(code) is ResultCode.Constraint or ResultCode.Mismatch;
-        Fail(code, SqlErrors.AlterColumnFailed(alteration.Table, alteration.Column, message, isOfRow));
+        outcome.Fail(code, SqlErrors.AlterColumnFailed(alteration.Table, alteration.Column, message, isOfRow));
         return false;
     }
 
@@ -121,19 +133,19 @@ internal sealed partial class EntryExecutor
 
         // After PRAGMA foreign_keys=OFF, all keys are checked at the end of the request.
         IReadOnlyList<string> checkedTables = [];
-        if (session.EnforcesForeignKeys && !_foreignKeys.IsOff)
+        if (session.EnforcesForeignKeys && !foreignKeys.IsOff)
         {
             checkedTables = rebuild.KeyTables;
-            _foreignKeys.IsCountStale |= session.HasOpenForeignKeys();
-            _foreignKeys.SuspendForStatement();
+            foreignKeys.IsCountStale |= session.HasOpenForeignKeys();
+            foreignKeys.SuspendForStatement();
         }
 
-        Dictionary<string, long> before = CountBrokenKeys(checkedTables);
+        Dictionary<string, long> before = scanner.CountBrokenKeys(checkedTables);
         (int, string)? failure = RunRebuildStep(rebuild.CreateCopy)
             ?? RunRebuildStep(rebuild.SaveRows)
             ?? RunRebuildStep(rebuild.DropTable, isAuthorized: true)
             ?? RunRebuildStep(NameText.Of(definition), isAuthorized: true);
-        if (failure is not null || !CanContinue())
+        if (failure is not null || !outcome.CanContinue())
         {
             return failure;
         }
@@ -156,13 +168,14 @@ internal sealed partial class EntryExecutor
             failure ??= RunRebuildStep(sql);
         }
 
-        if (failure is not null || !CanContinue())
+        if (failure is not null || !outcome.CanContinue())
         {
             return failure;
         }
 
         return
-            CountBrokenKeys(checkedTables)
+            scanner
+                .CountBrokenKeys(checkedTables)
                 .Select(each => (each.Key, Count: each.Value - before.GetValueOrDefault(each.Key)))
                 .FirstOrDefault(static each => each.Count > 0)
                 is { Key: not null } worse
@@ -170,23 +183,12 @@ internal sealed partial class EntryExecutor
             : null;
     }
 
-    private Dictionary<string, long> CountBrokenKeys(IReadOnlyList<string> tables)
-    {
-        var broken = new Dictionary<string, long>(StringComparer.OrdinalIgnoreCase);
-        foreach (string table in tables.TakeWhile(_ => Refusal is null))
-        {
-            CountBrokenKeys(table, broken, skipsMissingTables: false);
-        }
-
-        return broken;
-    }
-
     // Runs a statement with the costs and limits of a client's statement, but without a result.
     private (int Code, string Message)? RunRebuildStep(string text, bool isAuthorized = false)
     {
         byte[] sql = NameText.Bytes(text);
         SqlCost cost = session.Measure.First(sql, session.Costs, out _);
-        if (!CanContinue() || !PayFor(cost))
+        if (!outcome.CanContinue() || !budget.PayFor(cost))
         {
             return null;
         }
@@ -204,25 +206,17 @@ internal sealed partial class EntryExecutor
 
             bool changesSchema = OwnNames.BeginsWith(sql, "CREATE"u8) || OwnNames.BeginsWith(sql, "DROP"u8);
             StatementTraits traits = StatementTraits.ReadsAllRows | (changesSchema ? StatementTraits.ChangesSchema : 0);
-            SqlAnswerMark mark = _answer.Mark();
-            int level = LevelOf(traits, cost);
-            code = Step(statement, traits, level, cost, out _, out _);
+            SqlAnswerMark mark = outcome.Answer.Mark();
+            StepResult result = stepper.Run(statement, traits, cost);
+            code = result.Code;
             string message = code == ResultCode.Done ? "" : session.Connection.Message;
-            _answer.RollBack(mark);
-            if (session.Hooks.SawLastRowId)
-            {
-                EndRefused(statement, ResultCode.Constraint, session.Errors.MaximumRowId);
-            }
-            else if (IsTooLong(code, level, traits, cost))
-            {
-                EndTooLong(statement, level, cost);
-            }
-            else if (session.Hooks.WasInterrupted || session.Functions.IsOverBudget || _meter.IsSpent)
-            {
-                _meter.Spend();
-                EndRefused(statement, ResultCode.Interrupt, session.Limits.OverBudget(_head.StepBudget));
-            }
-            else if (code != ResultCode.Done)
+            outcome.Answer.RollBack(mark);
+
+            // The result has been discarded, so its size doesn't matter.
+            if (
+                !stepper.EndIfOverLimit(statement, traits, cost, result with { IsTooLarge = false })
+                && code != ResultCode.Done
+            )
             {
                 statement.Reset();
                 (code, message) = ResultOfStep(code, message);
@@ -231,7 +225,7 @@ internal sealed partial class EntryExecutor
                     return (code, message);
                 }
 
-                EndRefused(statement, code, session.Errors.NotApplied(message));
+                stepper.EndRefused(statement, code, session.Errors.NotApplied(message));
             }
 
             return null;
@@ -241,12 +235,7 @@ internal sealed partial class EntryExecutor
     private (int Code, string Message) ResultOfStep(int code, string message)
     {
         (code, message) = session.Errors.Translate(code, message, _authorizer.Refusal);
-        return ErrorClass.ResultOf(
-            code,
-            ExplainTemporarySpace(code, message, StatementTraits.WritesTemporary),
-            session.Vfs.SawFailure,
-            session.Connection.Library,
-            session.Errors
-        );
+        message = StatementErrors.ExplainTemporarySpace(session, code, message, StatementTraits.WritesTemporary);
+        return StatementErrors.ResultOf(session, code, message);
     }
 }

@@ -1,10 +1,14 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// <content>Decides which commands are "shallow", meaning that they can run on a thread with a default-sized
-/// stack.</content>
+/// Decides which commands are "shallow", meaning that they can run on a thread with a default-sized stack.
 /// </summary>
-internal sealed partial class EntryExecutor
+internal sealed class ShallowCommands(
+    WriterSession session,
+    CarriedConnection client,
+    SchemaTracker schema,
+    EmulatedTransaction transaction
+)
 {
     // SQLite may recompile a statement automatically, including all triggers and cascades. A chain of a few thousand of
     // them overflows a default stack.
@@ -17,7 +21,7 @@ internal sealed partial class EntryExecutor
     /// Whether the session's schema information is current and SQLite needs little stack to read the schema.
     /// </summary>
     internal bool HasShallowSchema =>
-        !_schemaStale
+        !schema.IsStale
         && !session.SchemaChanged
         && session.Costs.LongestToken <= ValueBytesMax
         && session.Costs.Count <= ObjectsMax
@@ -85,5 +89,5 @@ internal sealed partial class EntryExecutor
     private bool RecompilesForConnection(SqlItemReader items) =>
         session.CarriesConnections
         && ConnectionParameter.Read(items) is { } state
-        && (state.HasTemporary || _sawPragma || (state.Pragmas | _client.Pragmas) != PragmaFlags.None);
+        && (state.HasTemporary || transaction.MayDefer || (state.Pragmas | client.Pragmas) != PragmaFlags.None);
 }

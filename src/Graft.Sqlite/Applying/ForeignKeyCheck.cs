@@ -1,0 +1,106 @@
+namespace Graft.Sqlite;
+
+/// <summary>
+/// Decides whether an entry has violated foreign keys that SQLite didn't enforce, because they were deferred or off.
+/// </summary>
+/// <remarks>
+/// New violations roll back the request, but the request need not fix existing ones. Existing violations are rare, so
+/// they are counted only if the request ends with violations. The request is then retried to count them, like a request
+/// that needs a higher value level.
+/// </remarks>
+internal sealed class ForeignKeyCheck(
+    WriterSession session,
+    EntryProgress progress,
+    AttemptOutcome outcome,
+    SchemaTracker schema,
+    ForeignKeySwitch foreignKeys,
+    ForeignKeyScanner scanner
+)
+{
+    // The number of violations per pair of child and parent tables before foreign keys were turned off.
+    private Dictionary<string, long> _countsBefore = [];
+
+    // The violating rows before foreign keys were turned off; null if they were only counted.
+    private BrokenRows? _rowsBefore;
+
+    /// <summary>
+    /// Whether a first run of the entry left violations. The entry is then retried, and pre-existing violations are
+    /// counted first.
+    /// </summary>
+    internal bool MayBeBroken { get; set; }
+
+    internal void RecordBrokenBefore()
+    {
+        (_countsBefore, _rowsBefore) = ([], null);
+        if (!MayBeBroken)
+        {
+            return;
+        }
+
+        if (session.Rules.ComparesBrokenRows)
+        {
+            _rowsBefore = scanner.ReadBrokenRows();
+        }
+        else
+        {
+            _countsBefore = scanner.CountBrokenKeys(skipsMissingTables: false);
+        }
+    }
+
+    // Describes the new violations; null if there are none, or if the entry must be retried to find out.
+    internal string? FindNewViolations()
+    {
+        // Rows that reference a missing table don't count: the next request may be the next step of a rebuild.
+        bool skipsMissingTables = foreignKeys.DropsWithoutCascade;
+        Dictionary<string, long> broken = scanner.CountBrokenKeys(skipsMissingTables);
+        if (broken.Count == 0 || outcome.Refusal is not null)
+        {
+            return null;
+        }
+
+        if (!MayBeBroken)
+        {
+            (MayBeBroken, outcome.MustRetry) = (true, true);
+            return null;
+        }
+
+        if (_rowsBefore is { } rows)
+        {
+            return scanner.DescribeViolations(
+                rows,
+                skipsMissingTables,
+                hasNewSchema: (progress.AllTraits & StatementTraits.ChangesSchema) != 0
+            );
+        }
+
+        Dictionary<string, long> before = _countsBefore;
+        if (
+            broken.FirstOrDefault(each => each.Value > before.GetValueOrDefault(each.Key)) is
+            { Key: { } description } worse
+        )
+        {
+            return session.Errors.NewViolations(worse.Value - before.GetValueOrDefault(description), description);
+        }
+
+        return null;
+    }
+
+    // Whether deferred violations prevent a commit. SQLite's counter still includes violations that disappeared with a
+    // dropped table, because only the implicit DELETE would have subtracted them. In that case, check the rows instead.
+    internal bool HasDeferredViolations()
+    {
+        if (
+            foreignKeys.IsCountStale
+            && session.HasOpenForeignKeys()
+            && scanner.CountBrokenKeys(skipsMissingTables: true).Count == 0
+            && outcome.Refusal is null
+        )
+        {
+            // This resets the counter and expires all prepared statements, so the cache has to be cleared next.
+            session.Connection.Execute("PRAGMA defer_foreign_keys=OFF");
+            schema.IsStale = true;
+        }
+
+        return session.HasOpenForeignKeys();
+    }
+}
