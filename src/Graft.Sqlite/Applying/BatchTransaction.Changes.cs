@@ -8,11 +8,7 @@ internal sealed partial class BatchTransaction
     {
         ChangeRetention? retention = ChangeRetention.ReadCommand(body);
         SqliteConnection connection = session.Connection;
-        string? error =
-            !ReplicatesEffects ? ChangeErrors.NeedsEffects
-            : retention is null ? null
-            : PreUpdateApi.WhyUnsupported(connection.Library);
-        if (error is not null)
+        if (retention is not null && PreUpdateApi.WhyUnsupported(connection.Library) is { } error)
         {
             return _executor.RefuseUnread(error);
         }

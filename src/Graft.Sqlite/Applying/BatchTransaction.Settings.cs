@@ -48,11 +48,6 @@ internal sealed partial class BatchTransaction
     private byte[] ChangeSetting(ReadOnlyMemory<byte> body)
     {
         (ClusterSetting setting, TimeSpan value) = ClusterSetting.ReadCommand(body);
-        if (!ReplicatesEffects)
-        {
-            return _executor.RefuseUnread(setting.Unsupported);
-        }
-
         Open();
         var before = ClusterSettings.Parse(session.Setting(ClusterSettings.RowName));
         session.SetSetting(ClusterSettings.RowName, before.With(setting, value).ToText());
@@ -79,11 +74,11 @@ internal sealed partial class BatchTransaction
         return _executor.DoneResult();
     }
 
-    // SwitchExecutor performs the switch. This is either a repetition, or a command that no executor has seen.
+    // SwitchExecutor has performed the switch, so this command is a repetition.
     private byte[] Switch(ReadOnlyMemory<byte> body)
     {
         SqlCommandCodec.ReadSwitch(body, out _);
-        return ReplicatesEffects ? _executor.DoneResult() : _executor.RefuseUnread(SqlErrors.NoExecutor);
+        return _executor.DoneResult();
     }
 
     private byte[] Offer(ReadOnlyMemory<byte> body)

@@ -6,11 +6,6 @@ internal sealed partial class BatchTransaction
     private byte[] ChangeWebhooks(ReadOnlyMemory<byte> body)
     {
         WebhookChange change = WebhookCodec.ReadChange(body);
-        if (!ReplicatesEffects)
-        {
-            return _executor.RefuseUnread(ChangeErrors.NeedsEffects);
-        }
-
         Open();
         return WebhookStore.Apply(session, change) is { } error
             ? _executor.RefuseUnread(error)

@@ -50,9 +50,6 @@ internal sealed partial class BatchTransaction(
     /// </summary>
     internal Engine? Successor { get; private set; }
 
-    /// <summary>Whether the transaction belongs to the leader's executor, after the switch.</summary>
-    internal bool ReplicatesEffects { get; init; }
-
     /// <summary>
     /// The file that <c>VACUUM</c> creates instead of changing the database; null to vacuum in place.
     /// </summary>
@@ -94,6 +91,8 @@ internal sealed partial class BatchTransaction(
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
             return kind == SqlCommandKind.Agree ? Agree(body)
                 : engineConfig.InForce is null ? _executor.RefuseUnread(ReleasedSqlErrors.NoEngineYet)
+                : !session.ReplicatesEffects && EffectsOnlyCommands.WhyNot(kind, body) is { } reason
+                    ? _executor.RefuseUnread(reason)
                 : kind == SqlCommandKind.As
                     ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)
                 : IsRequest(kind) ? ApplyRequest(kind, body, at, user: null)
@@ -273,7 +272,7 @@ internal sealed partial class BatchTransaction(
                 Open();
                 error = _parts.Begin(size, user, at);
                 break;
-            case SqlCommandKind.Part when ReplicatesEffects && user is null && CommandParts.IsDiscard(body):
+            case SqlCommandKind.Part when session.ReplicatesEffects && user is null && CommandParts.IsDiscard(body):
                 Open();
                 _parts.Discard(CommandParts.ReadPart(body).Place);
                 loads.ClearIfExpired(at);

@@ -80,14 +80,14 @@ internal sealed class TemporaryGuard(
     internal void RefuseIfExpired(ReadOnlySpan<byte> sql, int code, string error)
     {
         if (
-            session.ReplicatesEffects
+            session.Temporary.Recent is { } recent
             && !progress.IsInteractive
             && !client.OwnsTemporary
             && !session.Temporary.IsUsed
             && session.Hooks.Authorizer.Rights is null
             && session.Hooks.Observer is null
             && !RebuildStatements.IsDropTable(sql)
-            && session.Temporary.Recent?.Explain(error) is { } explained
+            && recent.Explain(error) is { } explained
         )
         {
             outcome.Refuse(code, session.Errors.NotApplied(explained));

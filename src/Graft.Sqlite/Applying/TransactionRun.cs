@@ -245,11 +245,11 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         if (
             !_executor.Calls.HasFailed
             || _executor.Calls.HasConnection
-            || !session.ReplicatesEffects
+            || session.Temporary.Recent is not { } recent
             || session.Temporary.IsUsed
             || session.Hooks.Authorizer.Rights is not null
             || SqlAnswerCodec.Decode(answer) is not { Results: [SqlFailure failure] } decoded
-            || session.Temporary.Recent?.Explain(failure.Message) is not { } explained
+            || recent.Explain(failure.Message) is not { } explained
         )
         {
             return answer;

@@ -42,10 +42,7 @@ internal sealed class ExecutorConnection : IDisposable
                 new EngineUpgrade(Session, host.Engine, host.Files, files.Open) { Incoming = files.Replacement },
                 host.ExpensiveStatements,
                 corruption
-            )
-            {
-                ReplicatesEffects = true,
-            };
+            );
         }
         catch
         {

@@ -25,7 +25,8 @@ internal sealed class TemporarySchema(SqliteVfs? vfs, bool isAllowed, RecentTemp
     /// <summary>Whether clients may create temporary objects.</summary>
     internal bool IsAllowed { get; } = isAllowed;
 
-    internal RecentTemporaryNames? Recent { get; } = recent;
+    /// <summary>The node's recent temporary names; null if there is no node or no object is allowed.</summary>
+    internal RecentTemporaryNames? Recent { get; } = isAllowed ? recent : null;
 
     /// <summary>
     /// Whether the connection may have written to the temporary schema. Such a connection must be closed after its

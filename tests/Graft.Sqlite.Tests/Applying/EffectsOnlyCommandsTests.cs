@@ -1,0 +1,21 @@
+namespace Graft.Sqlite.Tests;
+
+public sealed class EffectsOnlyCommandsTests
+{
+    [Fact]
+    public void A_malformed_command_is_reported_as_malformed_rather_than_as_unsupported()
+    {
+        SqlCommandKind[] kinds =
+        [
+            SqlCommandKind.Switch,
+            SqlCommandKind.ChangeRetention,
+            SqlCommandKind.Webhooks,
+            SqlCommandKind.Setting,
+        ];
+        byte[] truncated = [0xFF];
+
+        Assert.All(kinds, kind => Assert.Throws<SqlFormatException>(() => EffectsOnlyCommands.WhyNot(kind, truncated)));
+        Assert.Equal(ChangeErrors.NeedsEffects, EffectsOnlyCommands.WhyNot(SqlCommandKind.ChangeRetention, default));
+        Assert.Null(EffectsOnlyCommands.WhyNot(SqlCommandKind.Statements, truncated));
+    }
+}
