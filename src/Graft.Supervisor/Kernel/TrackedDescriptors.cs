@@ -43,7 +43,7 @@ internal static class TrackedDescriptors
         }
 
         // posix_spawn rejects descriptors from the soft limit up (__spawn_valid_fd in glibc).
-        ulong limit = ReadSoftLimit(process);
+        ulong limit = WatchedDescriptors.ReadSoftLimit(process);
         foreach ((int first, int count) in Ranges)
         {
             bool isUsable = (ulong)(first + count) <= limit && WatchedDescriptors.IsUsable(process, first, count);
@@ -58,13 +58,5 @@ internal static class TrackedDescriptors
         }
 
         return false;
-    }
-
-    // A limit that can't be read can't be raised either, so the kernel enforces it.
-    private static unsafe ulong ReadSoftLimit(int process)
-    {
-        const int OpenFiles = 7;
-        ulong* limits = stackalloc ulong[2];
-        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
     }
 }

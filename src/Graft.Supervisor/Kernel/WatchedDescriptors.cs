@@ -32,9 +32,13 @@ internal static class WatchedDescriptors
     /// <param name="descriptor">Receives the number.</param>
     internal static bool TryFindFree(int process, bool? isOdd, out int descriptor)
     {
+        // Parity is only an optimization. It doesn't justify a higher range above the soft limit, with which a process
+        // keeps its descriptors below FD_SETSIZE (select(2)).
         foreach ((int first, int count) in Ranges)
         {
-            if (!IsUsable(process, first, count))
+            bool isTooHigh =
+                isOdd is not null && first > Ranges[0].First && (ulong)(first + count) > ReadSoftLimit(process);
+            if (isTooHigh || !IsUsable(process, first, count))
             {
                 continue;
             }
@@ -60,6 +64,15 @@ internal static class WatchedDescriptors
     /// </remarks>
     internal static bool IsUsable(int process, int first, int count) =>
         IsFree(process, first - count) && IsFree(process, first - 1);
+
+    /// <summary>Returns a process's soft limit for open files.</summary>
+    /// <remarks>A limit that can't be read can't be raised either, so the kernel enforces it.</remarks>
+    internal static unsafe ulong ReadSoftLimit(int process)
+    {
+        const int OpenFiles = 7;
+        ulong* limits = stackalloc ulong[2];
+        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
+    }
 
     /// <summary>Returns whether a process can write to a file through a descriptor that isn't watched.</summary>
     internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>

@@ -131,11 +131,13 @@ public sealed class WriteTrackingTests : IDisposable
         Assert.Equal("unknown", Written("pass"));
     }
 
-    [Fact]
-    public void Descriptors_stay_below_the_soft_limit_for_open_files()
+    [Theory]
+    [InlineData("O_WRONLY", 140)]
+    [InlineData("O_RDWR", 128)]
+    public void Descriptors_stay_below_the_soft_limit_for_open_files(string access, int count)
     {
         Run("import resource; N = resource.RLIMIT_NOFILE; resource.setrlimit(N, (1024, resource.getrlimit(N)[1]))");
-        Run("many = [os.open(f'data/{n}', os.O_WRONLY | os.O_CREAT) for n in range(140)]");
+        Run($"many = [os.open(f'data/{{n}}', os.{access} | os.O_CREAT) for n in range({count})]");
 
         Run("assert 640 <= max(many) < 1024, many");
     }
