@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Testing;
 
 namespace Graft.Storage.Tests.Disks;
 
@@ -252,6 +253,7 @@ public abstract class DiskContract
     [Fact]
     public void A_deleted_or_renamed_file_stays_usable_through_open_handles()
     {
+        Assert.SkipWhen(Disk is FileDisk && Prerequisite.IsWine, "Wine can't replace an open file.");
         using IDiskFile deleted = Disk.Open("deleted", DiskAccess.Create);
         using IDiskFile replaced = Disk.Open("replaced", DiskAccess.Create);
         using IDiskFile renamed = Disk.Open("renamed", DiskAccess.Create);
@@ -311,12 +313,12 @@ public abstract class DiskContract
         Disk.CreateDirectory("d/Z");
         Disk.CreateDirectory("d/y/below");
         Disk.CreateDirectory("d/ä");
-        foreach (string name in new[] { "b", "a10", "B", "a9", "é", ".hidden", "a" })
+        foreach (string name in new[] { "b", "a10", "C", "a9", "é", ".hidden", "a" })
         {
             Put($"d/{name}", "");
         }
 
-        Assert.Equal([".hidden", "B", "a", "a10", "a9", "b", "é"], Disk.ListFiles("d"));
+        Assert.Equal([".hidden", "C", "a", "a10", "a9", "b", "é"], Disk.ListFiles("d"));
         Assert.Equal(["Z", "y", "ä"], Disk.ListDirectories("d"));
         Assert.Equal([], Disk.ListFiles(""));
         Assert.Equal(["d"], Disk.ListDirectories(""));

@@ -3,6 +3,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Graft.Storage.Tests.Disks;
 
 /// <summary>Wraps the real system calls and injects the faults that a test has queued. Each fault fires once.</summary>
+/// <remarks>Tests name faults by their Linux error numbers on every platform.</remarks>
 internal sealed unsafe class FaultyCalls : ISystemCalls
 {
     internal const int EINTR = 4;
@@ -12,6 +13,11 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
     internal const int EMFILE = 24;
     internal const int ENOSPC = 28;
     internal const int EROFS = 30;
+
+    // Distinguishes injected errors from those of the real system.
+    private const int Injected = 1 << 20;
+
+    private static readonly LinuxCalls Linux = new();
 
     private readonly ISystemCalls _calls = SystemCalls.Current;
     private readonly Dictionary<string, Queue<int>> _errors = new(StringComparer.Ordinal);
@@ -87,7 +93,7 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
         if (taken > 0)
         {
-            return _calls.Write(handle, pieces, taken, offset);
+            return WriteAll(handle, pieces, taken, offset);
         }
 
         IoVector part = new() { Start = pieces->Start, Length = (nuint)BytesAtOnce };
@@ -146,21 +152,37 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     public SystemResult CreateDirectory(string path) => Fault(nameof(CreateDirectory)) ?? _calls.CreateDirectory(path);
 
-    public bool IsInterrupted(int error) => _calls.IsInterrupted(error);
+    public bool IsInterrupted(int error) => SystemOf(error).IsInterrupted(error & ~Injected);
 
-    public DiskError Classify(int error) => _calls.Classify(error);
+    public DiskError Classify(int error) => SystemOf(error).Classify(error & ~Injected);
 
-    public bool HasNoFlush(int error) => _calls.HasNoFlush(error);
+    public bool HasNoFlush(int error) => SystemOf(error).HasNoFlush(error & ~Injected);
 
-    public string Describe(int error) => _calls.Describe(error);
+    public string Describe(int error) => SystemOf(error).Describe(error & ~Injected);
 
     internal int CountOf(string call) => Made.Count(made => made == call);
+
+    // A test may allow more buffers per call than the system accepts.
+    private SystemResult WriteAll(SafeFileHandle handle, IoVector* pieces, int count, long offset)
+    {
+        int first = Math.Min(count, _calls.PiecesMax);
+        SystemResult head = _calls.Write(handle, pieces, first, offset);
+        if (head.Failed || first == count)
+        {
+            return head;
+        }
+
+        SystemResult rest = WriteAll(handle, pieces + first, count - first, offset + head.Value);
+        return rest with { Value = head.Value + rest.Value };
+    }
+
+    private ISystemCalls SystemOf(int error) => (error & Injected) == 0 ? _calls : Linux;
 
     private SystemResult? Fault(string call)
     {
         Made.Add(call);
         return _errors.TryGetValue(call, out Queue<int>? errors) && errors.TryDequeue(out int error) && error != 0
-            ? new SystemResult(-1, error)
+            ? new SystemResult(-1, error | Injected)
             : null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Graft.Testing;
 using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Storage.Tests.Disks;
@@ -93,7 +94,6 @@ public sealed partial class FileDiskTests : IDisposable
     [InlineData(FaultyCalls.EROFS)]
     public void A_root_in_a_file_system_that_flushes_no_directories_is_used_all_the_same(int error)
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no such call.");
         _calls.Fail("FlushDirectory", error);
 
         _disk.CreateDirectory("log");
@@ -267,7 +267,7 @@ public sealed partial class FileDiskTests : IDisposable
         file.Write([.. Enumerable.Range(0, 5).Select(i => (ReadOnlyMemory<byte>)whole.AsMemory(i * 10, 10))], 0);
 
         Assert.Equal(calls, _calls.CountOf("Write"));
-        Assert.Equal(whole, File.ReadAllBytes(_directory["a"]));
+        Assert.Equal(whole, SharedFile.Read(_directory["a"]));
     }
 
     [Fact]
@@ -294,7 +294,7 @@ public sealed partial class FileDiskTests : IDisposable
         Assert.Equal("write", full.Operation);
         Assert.Equal("a", full.Path);
         Assert.Contains("errno 28", full.Message, StringComparison.Ordinal);
-        Assert.Equal("content", File.ReadAllText(_directory["a"]));
+        Assert.Equal("content"u8, SharedFile.Read(_directory["a"]));
     }
 
     [Theory] // H06

@@ -60,6 +60,14 @@ public sealed class SystemCallsTests
         Assert.False(new WindowsCalls().IsInterrupted(4));
     }
 
+    [Theory]
+    [InlineData(45, true)] // ENOTSUP
+    [InlineData(25, true)] // ENOTTY
+    [InlineData(30, true)] // EROFS
+    [InlineData(5, false)] // EIO
+    public void MacOS_tells_an_unsupported_flush_from_a_failed_one(int error, bool isUnsupported) =>
+        Assert.Equal(isUnsupported, new MacCalls().HasNoFlush(error));
+
     [Fact]
     public void A_flush_that_macOS_cannot_do_says_what_is_missing() =>
         Assert.Contains("F_FULLFSYNC", new MacCalls().Describe(45), StringComparison.Ordinal);

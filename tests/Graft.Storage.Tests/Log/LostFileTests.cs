@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Storage.Tests.Disks;
+using Graft.Testing;
 
 namespace Graft.Storage.Tests;
 
@@ -105,6 +106,7 @@ public sealed class LostFileTests : IDisposable
     [Fact]
     public void Without_inode_numbers_no_write_is_acknowledged_after_the_active_segment_was_replaced()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "File.Move can't replace an open file on Windows.");
         _log.Close();
         _calls.InodeOffset = null;
         _log = Open();
@@ -158,7 +160,7 @@ public sealed class LostFileTests : IDisposable
         Assert.Single(store.FindLost());
     }
 
-    [Theory(Skip = "Uses Linux's error numbers.", SkipUnless = nameof(IsLinux))]
+    [Theory]
     [InlineData(nameof(FaultyCalls.CheckAccess), FaultyCalls.EACCES, true)]
     [InlineData(nameof(FaultyCalls.CheckAccess), FaultyCalls.EROFS, true)]
     [InlineData(nameof(FaultyCalls.CreateUnnamed), FaultyCalls.ENOSPC, true)]
@@ -175,9 +177,9 @@ public sealed class LostFileTests : IDisposable
     // The file system's clock may not have ticked since the last write.
     private static void Flip(string path, int offset)
     {
-        byte[] bytes = File.ReadAllBytes(path);
+        byte[] bytes = SharedFile.Read(path);
         bytes[offset] ^= 1;
-        File.WriteAllBytes(path, bytes);
+        SharedFile.Write(path, bytes);
         File.SetLastWriteTimeUtc(path, DateTime.UnixEpoch);
     }
 

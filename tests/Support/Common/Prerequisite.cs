@@ -11,6 +11,10 @@ namespace Graft.Testing;
 /// </remarks>
 internal static class Prerequisite
 {
+    /// <summary>Whether Windows is emulated by Wine, which lacks a few features.</summary>
+    internal static bool IsWine =>
+        OperatingSystem.IsWindows() && NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll"), "wine_get_version", out _);
+
     /// <summary>Whether an executable with this name is on the <c>PATH</c>.</summary>
     internal static bool IsOnPath(string program) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")

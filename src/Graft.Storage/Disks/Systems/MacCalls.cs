@@ -32,6 +32,9 @@ internal sealed class MacCalls : UnixCalls
 
     public override SystemResult FlushDirectory(SafeFileHandle handle) => Result(LibC.Control(handle, F_FULLFSYNC));
 
+    // Some file systems, such as SMB, reject F_FULLFSYNC with these errors.
+    public override bool HasNoFlush(int error) => error is ENOTSUP or ENOTTY || base.HasNoFlush(error);
+
     public override string Describe(int error) =>
         error is ENOTSUP or ENOTTY
             ? $"{base.Describe(error)}. If the failed call was a flush, the file system doesn't support "

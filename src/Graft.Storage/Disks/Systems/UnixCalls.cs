@@ -137,7 +137,7 @@ internal abstract unsafe class UnixCalls : ISystemCalls
 
     // fsync(2) returns EROFS or EINVAL if the file system doesn't support the call. For example, squashfs has no fsync,
     // so Linux returns EINVAL (vfs_fsync_range in fs/sync.c).
-    public bool HasNoFlush(int error) => error is EINVAL or EROFS;
+    public virtual bool HasNoFlush(int error) => error is EINVAL or EROFS;
 
     public virtual string Describe(int error) => $"{Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
 
