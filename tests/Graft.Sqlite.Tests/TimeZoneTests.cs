@@ -186,6 +186,15 @@ public sealed class TimeZoneTests
     public void ARuleIsReadAsTheTimeZoneDataHasIt(string name, string rule) =>
         Assert.Equal(ChangesSince2025(SqlTimeZone.Find(name)), ChangesSince2025(SqlTimeZone.Find(rule)));
 
+    /// <summary>A time zone must mean the same, whichever machine sets it.</summary>
+    [Theory]
+    [InlineData("Europe/Berlin")]
+    [InlineData("America/New_York")]
+    [InlineData("Australia/Lord_Howe")]
+    [InlineData("Asia/Kolkata")]
+    public void The_bundled_data_gives_the_same_table_as_the_system(string name) =>
+        Assert.Equal(SqlTimeZone.Find(name).ToText(), BundledTimeZones.Find(name.ToUpperInvariant())?.ToText());
+
     [Theory]
     [InlineData("Berlin", "unknown time zone 'Berlin'; did you mean Europe/Berlin?")]
     [InlineData("new york", "did you mean America/New_York?")]

@@ -35,7 +35,8 @@ public sealed class SqlTimeZone
     /// <summary>The time zone's name, such as <c>Europe/Berlin</c>.</summary>
     public string Name { get; }
 
-    /// <summary>Looks up a time zone in this machine's time zone data, or parses an offset or rule.</summary>
+    /// <summary>Looks up a time zone by name, or parses an offset or rule.</summary>
+    /// <remarks>Uses this machine's tzdata, or a bundled copy on Windows and wherever the name is missing.</remarks>
     /// <param name="text">
     /// A name such as <c>Europe/Berlin</c>, a UTC offset such as <c>+05:30</c>, or a POSIX TZ rule such as
     /// <c>CET-1CEST,M3.5.0,M10.5.0/3</c>.

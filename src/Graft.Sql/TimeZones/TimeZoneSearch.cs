@@ -25,29 +25,32 @@ internal static class TimeZoneSearch
         // Look up only system time zone names, never a path to an arbitrary file.
         bool isName =
             SqlTimeZone.IsName(text) && !text.Contains("..", StringComparison.Ordinal) && text[0] is not ('/' or '.');
-        if (isName && TryFind(text) is { } zone)
+        if (isName && FindByName(text) is { } zone)
         {
-            return TableOf(zone);
+            return zone;
         }
 
         // Few time zone names contain a digit, so treat this as a POSIX rule.
-        if (isName && text.AsSpan().ContainsAnyInRange('0', '9'))
-        {
-            return PosixTimeZone.Read(text);
-        }
-
-        TimeZoneInfo? same = TimeZoneInfo
-            .GetSystemTimeZones()
-            .FirstOrDefault(known => known.Id.Equals(text, StringComparison.OrdinalIgnoreCase));
-        return same is null ? throw new ArgumentException(Unknown(text), paramName: null) : TableOf(same);
+        return isName && text.AsSpan().ContainsAnyInRange('0', '9')
+            ? PosixTimeZone.Read(text)
+            : throw new ArgumentException(Unknown(text), paramName: null);
     }
 
+    // Prefer the system's tzdata, which an administrator can update. Windows has none: .NET needs ICU to map an IANA
+    // name to a Windows time zone, which then lacks most of the history.
+    private static SqlTimeZone? FindByName(string name) =>
+        OperatingSystem.IsWindows()
+            ? BundledTimeZones.Find(name) ?? FindInSystem(name)
+            : FindInSystem(name)
+                // The system's names are case-sensitive, so try the standard spelling too.
+                ?? (BundledTimeZones.Find(name) is { } bundled ? FindInSystem(bundled.Name) ?? bundled : null);
+
     // A directory name such as Europe causes a SecurityException.
-    private static TimeZoneInfo? TryFind(string name)
+    private static SqlTimeZone? FindInSystem(string name)
     {
         try
         {
-            return TimeZoneInfo.FindSystemTimeZoneById(name);
+            return TableOf(TimeZoneInfo.FindSystemTimeZoneById(name));
         }
         catch (Exception exception)
             when (exception is TimeZoneNotFoundException or InvalidTimeZoneException or SecurityException)
@@ -108,18 +111,10 @@ internal static class TimeZoneSearch
 
     private static string Unknown(string text)
     {
-        string[] names = [.. TimeZoneInfo.GetSystemTimeZones().Select(static zone => zone.Id)];
-        if (names.Length <= 1)
-        {
-            return $"unknown time zone '{text}': this machine has no time zone data; "
-                + "install tzdata, or specify a POSIX TZ rule, "
-                + "such as CET-1CEST,M3.5.0,M10.5.0/3 for Berlin";
-        }
-
         string suffix = $"/{text.Replace(' ', '_')}";
         string[] suggestions =
         [
-            .. names.Where(name => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase)).Take(3),
+            .. BundledTimeZones.Names.Where(name => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase)).Take(3),
         ];
         return suggestions.Length > 0
             ? $"unknown time zone '{text}'; did you mean {string.Join(" or ", suggestions)}?"
