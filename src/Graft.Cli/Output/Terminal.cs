@@ -19,7 +19,11 @@ internal sealed record Terminal
     /// </exception>
     internal TextReader In
     {
-        get => field ??= IsInputTerminal ? Console.In : new StreamReader(OpenInput(), TextEncoding.Utf8.Encoding);
+        get =>
+            field ??=
+                !IsInputTerminal ? new StreamReader(OpenInput(), TextEncoding.Utf8.Encoding)
+                : OperatingSystem.IsWindows() ? WindowsConsole.OpenInput()
+                : Console.In;
         init;
     }
 
@@ -131,22 +135,24 @@ internal sealed record Terminal
         : (Console.WindowWidth, Console.WindowHeight) is (> 20 and var width, > 3 and var height) ? (width, height)
         : (80, 25);
 
-    /// <summary>Creates a thread-safe UTF-8 writer. Concurrent writes are not interleaved.</summary>
+    /// <summary>Creates a thread-safe writer, by default for UTF-8. Concurrent writes are not interleaved.</summary>
     /// <remarks>
     /// A plain <see cref="StreamWriter"/> throws if a write starts before the previous one has finished.
     /// </remarks>
-    internal static TextWriter OpenWriter(Stream stream)
+    internal static TextWriter OpenWriter(Stream stream, Encoding? encoding = null)
     {
-        var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
-        return TextWriter.Synchronized(new StreamWriter(stream, utf8, 1 << 14) { AutoFlush = true, NewLine = "\n" });
+        encoding ??= new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
+        return TextWriter.Synchronized(new StreamWriter(stream, encoding, 1 << 14) { AutoFlush = true, NewLine = "\n" });
     }
 
     internal static Terminal OfMachine()
     {
+        Encoding? output = EncodingOf(WindowsConsole.StandardOutput, Console.IsOutputRedirected);
+        Encoding? error = EncodingOf(WindowsConsole.StandardError, Console.IsErrorRedirected);
         return new Terminal
         {
-            Out = OpenWriter(OpenOutput()),
-            Error = OpenWriter(Console.OpenStandardError()),
+            Out = OpenWriter(OpenOutput(), output),
+            Error = OpenWriter(Console.OpenStandardError(), error),
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
             IsErrorTerminal = !Console.IsErrorRedirected,
@@ -154,5 +160,8 @@ internal sealed record Terminal
             Variable = Environment.GetEnvironmentVariable,
             Time = TimeProvider.System,
         };
+
+        static Encoding? EncodingOf(int stream, bool isRedirected) =>
+            OperatingSystem.IsWindows() && !isRedirected ? WindowsConsole.PrepareOutput(stream) : null;
     }
 }
