@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -412,17 +411,7 @@ internal sealed unsafe class SqliteLibrary
     }
 
     /// <summary>Returns the file that the library was loaded from; null if the system does not report it.</summary>
-    internal string? FindFile()
-    {
-        nint address = (nint)(_original ?? this).Step;
-        using var process = Process.GetCurrentProcess();
-        return process
-            .Modules.Cast<ProcessModule>()
-            .FirstOrDefault(module =>
-                address >= module.BaseAddress && address < module.BaseAddress + module.ModuleMemorySize
-            )
-            ?.FileName;
-    }
+    internal string? FindFile() => LoadedFiles.Find((nint)(_original ?? this).Step);
 
     /// <summary>Calls <c>sqlite3_db_config</c> for an operation that takes a flag.</summary>
     internal int Configure(nint database, int operation, int value)
