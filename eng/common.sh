@@ -19,7 +19,7 @@ require_sdk() {
   [[ $(<"$root/global.json") =~ $pattern ]] && wanted=${BASH_REMATCH[1]}
 
   if ! command -v dotnet >/dev/null; then
-    echo "Graft needs the .NET SDK $wanted, but there is no 'dotnet' on the PATH." >&2
+    echo "Graft needs the .NET SDK $wanted or a later feature band of it, but there is no 'dotnet' on the PATH." >&2
     echo "Get it from https://dotnet.microsoft.com/download and try again." >&2
     exit 3
   fi
@@ -57,7 +57,8 @@ run_built() {
   done
 
   require_sdk
-  build_quietly build "$project" --configuration Release "${properties[@]}"
+  # In bash 3.2, which macOS has, expanding an empty array is an error under set -u.
+  build_quietly build "$project" --configuration Release ${properties[@]+"${properties[@]}"}
   exec dotnet "$root/artifacts/bin/$name/release/$name.dll" "$@"
 }
 
@@ -84,6 +85,9 @@ publish_if_stale() {
   (
     if command -v flock >/dev/null; then
       flock 9
+    elif command -v perl >/dev/null; then
+      # macOS has no flock command. The lock belongs to the open file, so it outlasts perl.
+      perl -e 'flock(STDIN, 2)' <&9
     fi
     # Build servers outlive the build, and would hold the lock until they exit if they inherited its descriptor.
     is_current "$2/.built" "${1%%/*}" || publish "$@" 9>&-
@@ -105,7 +109,11 @@ publish() {
   local project=$1 published=$2
   shift 2
   require_sdk
-  echo "Building $(basename "$project"), which takes about a minute the first time" >&2
+  if [[ $* == *PublishReadyToRun=false* ]]; then
+    echo "Building $(basename "$project"), which takes about a minute the first time" >&2
+  else
+    echo "Building and precompiling $(basename "$project"), which takes two to three minutes the first time" >&2
+  fi
   rm -rf "$published.new"
   mkdir -p "$published.new"
   touch "$published.new/.built"
@@ -136,9 +144,9 @@ build_quietly() {
 # record_build LOG
 # Copies a build's warnings and errors from standard input to a file, and prints its progress if asked to.
 record_build() {
-  local line
+  local line compiled='^ +([A-Za-z.]+) -> .*\.dll$'
   while IFS= read -r line; do
-    if [[ $line =~ ^\ +([A-Za-z.]+)\ -\>\ .*\.dll$ ]]; then
+    if [[ $line =~ $compiled ]]; then
       ! ${shows_progress:-false} || printf '  %3d s  compiled %s\n' "$SECONDS" "${BASH_REMATCH[1]}" >&2
     elif [[ $line != "  Restored "* ]]; then
       printf '%s\n' "$line" >>"$1"

@@ -7,7 +7,8 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 command -v tmux >/dev/null || { echo "This script requires tmux." >&2; exit 1; }
-"$root/graft" --version >/dev/null
+# Without a terminal, ./graft waits for the precompiled build.
+"$root/graft" --version 2>&1 >/dev/null | cat >&2
 
 place=$(mktemp -d)
 nodes=()
