@@ -6,7 +6,7 @@ namespace Graft.Architecture.Tests;
 /// <summary>Checks the shell scripts at the repository root and their shared helpers.</summary>
 public sealed class ScriptTests
 {
-    private static readonly string[] Folders = [".", "eng", "deploy", ".ci"];
+    private static readonly string[] Folders = [".", "eng", "eng/platforms", "deploy", ".ci"];
 
     [Fact]
     public void Shellcheck_has_nothing_to_say()

@@ -36,7 +36,7 @@ public sealed partial class TestCommandTests
                 .Append("--report-xunit-trx")
         )
         {
-            (int status, _) = option is "--all" or "--long" ? Run(option) : Run(option, "X");
+            (int status, _) = option is "--all" or "--long" or "--platforms" ? Run(option) : Run(option, "X");
             Assert.NotEqual(2, status);
         }
     }
