@@ -142,7 +142,9 @@ internal sealed record Terminal
     internal static TextWriter OpenWriter(Stream stream, Encoding? encoding = null)
     {
         encoding ??= new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
-        return TextWriter.Synchronized(new StreamWriter(stream, encoding, 1 << 14) { AutoFlush = true, NewLine = "\n" });
+        return TextWriter.Synchronized(
+            new StreamWriter(stream, encoding, 1 << 14) { AutoFlush = true, NewLine = "\n" }
+        );
     }
 
     internal static Terminal OfMachine()

@@ -10,7 +10,8 @@ internal static unsafe class LoadedFiles
     /// <remarks>
     /// On macOS, <see cref="Process.Modules"/> lists only the executable (ProcessManager.BSD.cs in dotnet/runtime).
     /// </remarks>
-    internal static string? Find(nint address) => OperatingSystem.IsMacOS() ? AskLoader(address) : SearchModules(address);
+    internal static string? Find(nint address) =>
+        OperatingSystem.IsMacOS() ? AskLoader(address) : SearchModules(address);
 
     /// <summary>Calls dladdr(3), which Windows lacks.</summary>
     internal static string? AskLoader(nint address)

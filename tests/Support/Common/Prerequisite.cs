@@ -13,7 +13,8 @@ internal static class Prerequisite
 {
     /// <summary>Whether Windows is emulated by Wine, which lacks a few features.</summary>
     internal static bool IsWine =>
-        OperatingSystem.IsWindows() && NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll"), "wine_get_version", out _);
+        OperatingSystem.IsWindows()
+        && NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll"), "wine_get_version", out _);
 
     /// <summary>Whether an executable with this name is on the <c>PATH</c>.</summary>
     internal static bool IsOnPath(string program) =>

@@ -168,7 +168,12 @@ internal sealed unsafe class WindowsCalls(SharingRetry retry) : ISystemCalls
             return moved;
         }
 
-        SystemResult opened = OpenOnce(path, DELETE, OPEN_EXISTING, FILE_FLAG_OPEN_REPARSE_POINT | FILE_FLAG_WRITE_THROUGH);
+        SystemResult opened = OpenOnce(
+            path,
+            DELETE,
+            OPEN_EXISTING,
+            FILE_FLAG_OPEN_REPARSE_POINT | FILE_FLAG_WRITE_THROUGH
+        );
         using SafeFileHandle source = Own(opened);
         if (opened.Failed)
         {
