@@ -41,6 +41,9 @@ internal sealed class Segment(uint number, IDiskFile file) : IDisposable
     /// </summary>
     internal long Footprint => Length + PatchedBytes + ((long)Frames.Count * Frame.Bytes);
 
+    /// <summary>The file's status at the last check for changes by other processes.</summary>
+    internal InodeStatus? LastSeen { get; set; }
+
     internal bool IsClosed => _isClosed;
 
     public void Dispose()

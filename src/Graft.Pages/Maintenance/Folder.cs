@@ -106,6 +106,10 @@ internal sealed class Folder(StoreParts parts)
 
             return false;
         }
+        finally
+        {
+            begun.ForEach(static each => each.Generation.OwnStatus = each.Generation.ReadStatus());
+        }
 
         DeleteSegments(segments);
         return true;

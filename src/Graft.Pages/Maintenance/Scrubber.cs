@@ -11,6 +11,15 @@ internal sealed class Scrubber(VersionList versions)
     private int _file = int.MinValue;
     private uint _pagesDone;
 
+    /// <summary>Makes the next step begin a new pass.</summary>
+    internal void Restart()
+    {
+        lock (_gate)
+        {
+            (_file, _pagesDone) = (int.MinValue, 0);
+        }
+    }
+
     /// <summary>Verifies the next pages of the newest version, at least one.</summary>
     /// <returns>Whether the step completed a pass over all files.</returns>
     internal bool Step(long bytesMax)

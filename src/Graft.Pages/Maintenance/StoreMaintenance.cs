@@ -13,6 +13,7 @@ internal sealed class StoreMaintenance : IDisposable
 
     private readonly StoreParts _parts;
     private readonly Folder _folder;
+    private readonly ForeignWrites _foreignWrites;
     private readonly Lock _folding = new();
     private readonly object _signal = new();
     private readonly Thread? _thread;
@@ -21,10 +22,12 @@ internal sealed class StoreMaintenance : IDisposable
     private bool _isSpaceShort;
     private bool _isFoldDue;
     private bool _cancelsPins;
+    private bool _isScrubDue;
 
     internal StoreMaintenance(StoreParts parts)
     {
         (_parts, _folder, Scrubber) = (parts, new Folder(parts), new Scrubber(parts.Versions));
+        _foreignWrites = new ForeignWrites(parts);
         if (!parts.Options.Inline)
         {
             _thread = new Thread(RunThread) { Name = "Graft page store", IsBackground = true };
@@ -130,6 +133,11 @@ internal sealed class StoreMaintenance : IDisposable
             try
             {
                 _parts.Health.ThrowIfUnusable();
+                if (_foreignWrites.Check())
+                {
+                    Volatile.Write(ref _isScrubDue, true);
+                }
+
                 if (cancelsPins)
                 {
                     _folder.CancelOldestPins();
@@ -157,6 +165,12 @@ internal sealed class StoreMaintenance : IDisposable
             while (WaitForWork())
             {
                 RunOnce();
+                if (Interlocked.Exchange(ref _isScrubDue, false) && scrubBytes > 0)
+                {
+                    Scrubber.Restart();
+                    scrubAt = 0;
+                }
+
                 if (Environment.TickCount64 >= scrubAt)
                 {
                     long pause = Scrubber.Step(scrubBytes) ? ScrubPauseMilliseconds : TickMilliseconds;

@@ -39,6 +39,9 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The base file's status after the store last changed it, or null if that is unknown.</summary>
+    internal InodeStatus? OwnStatus { get; set; }
+
     private IDiskFile HashFile => _hashes ?? throw new InvalidOperationException("The hash file is not open.");
 
     public void Dispose()
@@ -48,6 +51,8 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     }
 
     internal long OffsetOf(uint page) => (long)(page - 1) * PageSize;
+
+    internal InodeStatus? ReadStatus() => (_pages as MachineFile)?.Identify();
 
     internal void CreateFiles(StoreDirectory directory)
     {
@@ -60,6 +65,7 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
         _pages = directory.Open(StoreNames.Base(Number));
         _hashes = directory.Open(StoreNames.Hashes(Number));
         _baseBytes = _pages.Length + _hashes.Length;
+        OwnStatus = ReadStatus();
     }
 
     /// <summary>Closes and deletes the files.</summary>
@@ -120,7 +126,7 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
         WriteHashes(1, pageCount);
         SetPageCount(pageCount);
         Volatile.Write(ref _baseBytes, Pages.Length + HashFile.Length);
-        IsUnflushed = true;
+        (OwnStatus, IsUnflushed) = (ReadStatus(), true);
     }
 
     /// <summary>Fsyncs both files.</summary>

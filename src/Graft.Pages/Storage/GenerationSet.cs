@@ -69,6 +69,14 @@ internal sealed class GenerationSet : IDisposable
         }
     }
 
+    internal Generation[] List()
+    {
+        lock (_gate)
+        {
+            return [.. _open.Values];
+        }
+    }
+
     internal void Add(Generation generation)
     {
         lock (_gate)

@@ -81,18 +81,26 @@ internal sealed unsafe class LinuxCalls : UnixCalls
         long* fields = stackalloc long[32];
         uint mask = STATX_INO | STATX_SIZE | (withTime ? STATX_MTIME : 0);
         SystemResult result = Result(LibC.Describe(AT_FDCWD, path, 0, mask, fields));
-        long modified = withTime ? unchecked((fields[14] * 1_000_000_000) + *(uint*)(fields + 15)) : 0;
-        status = result.Failed ? default : new InodeStatus(fields[17], fields[4], fields[5], modified);
+        status = result.Failed ? default : ToStatus(fields, withTime);
         return result;
     }
 
     public override InodeStatus? Identify(SafeFileHandle handle)
     {
         long* fields = stackalloc long[32];
-        return HasStatx && LibC.DescribeOpen(handle, "", AT_EMPTY_PATH, STATX_INO, fields) == 0
-            ? new InodeStatus(fields[17], fields[4], 0, 0)
+        const uint Mask = STATX_INO | STATX_SIZE | STATX_MTIME;
+        return HasStatx && LibC.DescribeOpen(handle, "", AT_EMPTY_PATH, Mask, fields) == 0
+            ? ToStatus(fields, withTime: true)
             : null;
     }
+
+    private static InodeStatus ToStatus(long* fields, bool withTime) =>
+        new(
+            fields[17],
+            fields[4],
+            fields[5],
+            withTime ? unchecked((fields[14] * 1_000_000_000) + *(uint*)(fields + 15)) : 0
+        );
 
     // The flag must be combined with O_DIRECTORY (asm-generic/fcntl.h).
     public override SystemResult CreateUnnamed(string directory)

@@ -1,0 +1,52 @@
+using Graft.Storage;
+
+namespace Graft.Pages;
+
+/// <summary>Notices when another process truncates or overwrites the store's files. Must not overlap a fold.</summary>
+/// <remarks>
+/// The cache hides such damage, and a follower reads few pages, so the node would otherwise find it only when it has to
+/// take over. Does nothing on a simulated disk, or on a system that can't describe an open file.
+/// </remarks>
+internal sealed class ForeignWrites(StoreParts parts)
+{
+    /// <summary>Gives up the store if a file has lost data. Returns whether the pages should be verified.</summary>
+    internal bool Check()
+    {
+        bool isSuspect = false;
+        foreach (Generation generation in parts.Generations.List())
+        {
+            if (generation is { OwnStatus: { } own } && generation.ReadStatus() is { } found && found != own)
+            {
+                RequireLength(generation.Pages, found, own.Bytes, StoreNames.Base(generation.Number));
+                (generation.OwnStatus, isSuspect) = (found, true);
+            }
+        }
+
+        // A rollback may truncate whatever follows the last commit.
+        CommitPoint last = parts.Journal.LastCommit;
+        foreach (Segment segment in parts.Index.Segments)
+        {
+            if (segment.Number <= last.Segment.Number && (segment.File as MachineFile)?.Identify() is { } found)
+            {
+                long length = segment == last.Segment ? last.Length : segment.Length;
+                RequireLength(segment.File, found, length, StoreNames.Segment(segment.Number));
+
+                // The writer only appends. After a rollback, the verification is unnecessary but harmless.
+                isSuspect |=
+                    segment.LastSeen is { } seen && seen.Bytes == found.Bytes && seen.Modified != found.Modified;
+                segment.LastSeen = found;
+            }
+        }
+
+        return isSuspect;
+    }
+
+    // A network file system may report an outdated length, so a read decides.
+    private void RequireLength(IDiskFile file, InodeStatus found, long length, string name)
+    {
+        if (found.Bytes < length && file.Read(stackalloc byte[1], length - 1) == 0)
+        {
+            throw parts.Health.GiveUp($"{parts.Directory.PathOf(name)} was truncated.");
+        }
+    }
+}
