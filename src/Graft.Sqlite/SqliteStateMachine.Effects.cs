@@ -114,6 +114,10 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
                 or SqlCommandKind.Offer
                 or SqlCommandKind.Renew;
 
+    string? IExecutingStateMachine.BlockingWork => Activity.FindBlockingWork();
+
+    string? IExecutingStateMachine.Damage => StructuralDamage;
+
     void IExecutingStateMachine.ReportWaiters(bool hasAny) => Activity.SetQueuedWrites(hasAny);
 
     bool IExecutingStateMachine.CommitsSlowly(ReadOnlySpan<byte> effects) => SqlEffects.NeedsFlush(effects);

@@ -7,9 +7,6 @@ namespace Graft.Server;
 /// <summary>Summarizes the running work for health reports and metrics, which must not contain SQL.</summary>
 internal static class ActivityHealth
 {
-    // Half of a write's default timeout.
-    private static readonly TimeSpan BlockingMin = TimeSpan.FromSeconds(5);
-
     // Shorter writes and queries would be over before anybody could cancel them.
     private static readonly TimeSpan AgeMin = TimeSpan.FromSeconds(1);
 
@@ -25,8 +22,6 @@ internal static class ActivityHealth
         vitals with
         {
             HasActivity = running.Any(static each => each.Age >= AgeMin || each.Kind == SqlActivityKind.Transaction),
-            BlockingWork = Array.Find(running, static each => each.BlocksWrites && each.BlockingTime >= BlockingMin)?.Id
-                ?? "",
         };
 
     internal static void AddTo(Meter meter, ActivityMonitor monitor)

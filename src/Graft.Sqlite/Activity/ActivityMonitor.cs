@@ -10,6 +10,9 @@ internal sealed class ActivityMonitor(TimeProvider time, bool inline)
 {
     internal static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(100);
 
+    // Half of a write's default timeout.
+    private static readonly TimeSpan BlockingMin = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
     private readonly HashSet<TrackedWork> _running = [];
 
@@ -73,6 +76,10 @@ internal sealed class ActivityMonitor(TimeProvider time, bool inline)
                 .OfType<SqlActivity>()
                 .OrderByDescending(static each => each.Age),
         ];
+
+    /// <summary>Returns the ID of the oldest work that has kept other writes waiting for long, or null.</summary>
+    internal string? FindBlockingWork() =>
+        Array.Find(List(includesSql: false), static each => each.BlocksWrites && each.BlockingTime >= BlockingMin)?.Id;
 
     /// <summary>Stops the work that has an ID, and returns whether there was any.</summary>
     internal bool Cancel(string id)

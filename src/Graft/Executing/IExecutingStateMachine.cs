@@ -73,6 +73,12 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// <summary>Returns whether a command is maintenance that no client is waiting for. Accepts any bytes.</summary>
     bool IsBackground(ReadOnlyMemory<byte> command) => false;
 
+    /// <summary>The ID of a request that has kept other writes waiting for long, or null. Thread-safe.</summary>
+    string? BlockingWork => null;
+
+    /// <summary>Describes damage that all nodes share, or is null if none is known. Thread-safe.</summary>
+    string? Damage => null;
+
     /// <summary>Reports whether other clients' writes are waiting for the current execution. Thread-safe.</summary>
     void ReportWaiters(bool hasAny) { }
 

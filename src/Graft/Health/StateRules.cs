@@ -55,7 +55,7 @@ internal static class StateRules
         "blocked",
         HealthQuestion.Write,
         "A request has kept other writes waiting for more than 5 seconds.",
-        "Wait for the request, or stop it with `graft cancel`."
+        "Wait for the request, or stop it with `graft cancel`. In an embedded node, call `SqliteDatabase.Cancel`."
     );
 
     internal static readonly ConditionKind Refused = new(

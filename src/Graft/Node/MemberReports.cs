@@ -156,13 +156,21 @@ internal sealed class MemberReports
                 vitals = vitals with { Trouble = _runtime.Names.In(trouble), IsHalted = view.Halted is not null };
             }
 
-            if (vitals.ExecutorProblem.Length == 0 && group.Execution?.Problem is { } problem)
+            if (group.OnDisk is IExecutingStateMachine machine)
             {
-                vitals = vitals with { ExecutorProblem = problem };
+                vitals = vitals with
+                {
+                    ExecutorProblem = Either(vitals.ExecutorProblem, group.Execution?.Problem),
+                    RefusedCommand = Either(vitals.RefusedCommand, group.Execution?.Refusal),
+                    BlockingWork = Either(vitals.BlockingWork, machine.BlockingWork),
+                    Damage = Either(vitals.Damage, machine.Damage),
+                };
             }
         }
 
         return StateRules.ApplyDelayTicks.Set(vitals, delay);
+
+        static string Either(string first, string? second) => first.Length > 0 ? first : second ?? "";
     }
 
     private NodeVitals WithDisk(NodeVitals vitals)

@@ -1,6 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Server.Tests;
+using Graft.Sqlite;
 using Graft.Testing;
 using Graft.Tests;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -65,6 +66,40 @@ public sealed class EmbeddedPredictionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_write_that_blocks_another_is_reported_until_it_is_canceled()
+    {
+        const string Endless = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
+        var machine = new SqliteStateMachine(new SqliteOptions { Directory = PathOf("sqlite") });
+        await using GraftNode node = await StartAsync("data", machine);
+        var database = new SqliteDatabase(node.Group(), machine);
+        await WriteAsync("CREATE TABLE t(a)");
+
+        Task endless = WriteAsync(Endless);
+        await Poll.UntilAsync(() =>
+            database.ListActivity().Any(static each => each.Sql.EndsWith(Endless, StringComparison.Ordinal))
+        );
+        Task waiting = WriteAsync("INSERT INTO t VALUES (1)");
+
+        HealthSample sample = await Poll.UntilAsync(
+            () => node.Health.SampleAsync(),
+            static found => found.Health.Fails(StateRules.Blocked)
+        );
+        Assert.False(sample.Health.CanWrite || waiting.IsCompleted);
+        Assert.True(database.Cancel(sample.Health.Facts.Vitals[0].BlockingWork));
+        await Record.ExceptionAsync(() => endless);
+        await waiting;
+        await Poll.UntilAsync(() => node.Health.SampleAsync(), static found => found.Health.CanWrite);
+
+        async Task WriteAsync(string sql) =>
+            await database.ExecuteAsync(
+                new SqlRequest([new SqlStatement(sql)]) { TimeLimit = TimeSpan.FromHours(1) },
+                new WriteOptions { Timeout = HangLimit.Duration },
+                Cancellation
+            );
+    }
+
+    [Fact]
     public async Task Membership_changes_and_a_restore_are_audited_once()
     {
         await using (GraftNode node = await StartAsync("data"))
@@ -92,7 +127,7 @@ public sealed class EmbeddedPredictionTests : IDisposable
 
     private string PathOf(string name) => Path.Join(_root.FullName, name);
 
-    private Task<GraftNode> StartAsync(string directory) =>
+    private Task<GraftNode> StartAsync(string directory, IStateMachine? machine = null) =>
         GraftNode.StartAsync(
             new NodeOptions
             {
@@ -105,7 +140,7 @@ public sealed class EmbeddedPredictionTests : IDisposable
                 DefaultTimeout = TimeSpan.FromMinutes(4),
                 Logger = _log,
             },
-            static () => new TestMachine(),
+            () => machine ?? new TestMachine(),
             Cancellation
         );
 }
