@@ -27,4 +27,13 @@ public sealed class OutageHealthTests
         Assert.Contains(NodeWorld.HealthConfirmed, marks);
         Assert.Contains(NodeWorld.OutageReported, marks);
     }
+
+    // The cluster's only voter has a stalled disk, so it stays the leader and no member lags behind it.
+    [Fact]
+    public void A_seed_that_once_failed_passes()
+    {
+        NodeSeedReport report = NodeWorld.Run(258, new NodeRunSettings { Seconds = 30, EndsInOutage = true });
+
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+    }
 }

@@ -16,6 +16,9 @@ public sealed partial class RaftCore
     /// <summary>The highest index included in a persist request so far.</summary>
     public LogIndex OrderedIndex => _submitted;
 
+    /// <summary>When the oldest incomplete persist request was issued, or <see cref="Instant.Never"/>.</summary>
+    internal Instant OldestPersistAt => _persist.OldestAt;
+
     // When we started waiting for the disk, either for a write to complete or for free space. Instant.Never if we
     // aren't waiting.
     private Instant DiskPendingSince =>

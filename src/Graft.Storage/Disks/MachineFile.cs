@@ -48,6 +48,35 @@ internal sealed unsafe class MachineFile : IDiskFile
         }
     }
 
+    /// <summary>Writes the first byte again and fsyncs it. Returns the error, or null if the disk works.</summary>
+    /// <remarks>
+    /// An fsync without a write may never reach the device. Unlike <see cref="Flush"/>, this method may be repeated
+    /// after a failure, so the file's content must not matter. A full disk isn't an error.
+    /// </remarks>
+    internal string? TestWrite()
+    {
+        try
+        {
+            Span<byte> first = stackalloc byte[1];
+            Write(first[..Read(first, 0)], 0);
+            SystemResult flushed = _calls.Flush(_handle);
+            if (flushed.Failed && !_calls.IsInterrupted(flushed.Error))
+            {
+                throw Error(DiskException.FlushOperation, flushed.Error);
+            }
+
+            return null;
+        }
+        catch (DiskException failure)
+        {
+            return failure.Error == DiskError.NoSpace ? null : failure.Message;
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     // Continue after a short read. Treating a short read as end of file truncates valid data (redis-raft da13b80,
     // dqlite f9802d0e).
     public int Read(Span<byte> buffer, long offset)

@@ -12,7 +12,7 @@ internal sealed class TrackedFile(ISystemCalls calls, string path, string fullPa
     private (InodeStatus Status, bool IsIntact)? _verified;
 
     /// <summary>The owner's handle, if it keeps the file open.</summary>
-    internal MachineFile? Handle { private get; init; }
+    internal MachineFile? Handle { get; init; }
 
     /// <summary>Whether <see cref="FindChange"/> can tell this file from a copy.</summary>
     internal bool HasInode => expected.Inode != 0;

@@ -89,6 +89,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <summary>Batches entries before they are submitted. Null if entries must not be delayed.</summary>
     internal ApplyDelay? Delay => _disk is { IsUnreadOnFollowers: true } ? _queue.Delay : null;
 
+    /// <summary>The request that the loop is serving. No entry is applied until it ends. Thread-safe.</summary>
+    internal PendingSince Serving => _queue.Serving;
+
     /// <summary>Whether the state machine's disk is full.</summary>
     internal bool IsDiskFull => _disk is { IsDiskFull: true };
 
@@ -291,6 +294,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 else if ((request = _queue.Take()) is not null)
                 {
                     await ServeAsync(request);
+                    Serving.Clear();
                     if (Repairing is { } repaired && !IsRebuilding)
                     {
                         await EndRepairAsync(repaired);
@@ -309,6 +313,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             catch (Exception failure)
 #pragma warning restore CA1031
             {
+                Serving.Clear();
                 (request as ExecutorRequest)?.Refuse(RejectReason.ApplyHalted, failure.Message);
                 if (_queue.IsStopping)
                 {

@@ -33,6 +33,9 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>Decides when committed entries may be submitted. Only the group's actor may use this.</summary>
     internal ApplyDelay Delay { get; } = new();
 
+    /// <summary>The request that <see cref="Take"/> returned last, until the applier has served it.</summary>
+    internal PendingSince Serving { get; } = new();
+
     /// <summary>Whether the group is stopping.</summary>
     internal bool IsStopping => Volatile.Read(ref _isStopping);
 
@@ -208,6 +211,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
                 BeginRead_NeedsLock(read);
             }
 
+            Serving.Set(deadlines?.Now ?? Instant.Never);
             return request;
         }
     }

@@ -45,6 +45,8 @@ internal sealed class DiskGovernor(
     /// <summary>Other work for the periodic check of the disk.</summary>
     internal Action? Checking { private get; init; }
 
+    internal IdleDiskCheck? IdleCheck { get; init; }
+
     internal DiskLedger Ledger { get; } = new();
 
     internal Func<DiskCapacity>? MeasureNow => measure;
@@ -179,6 +181,7 @@ internal sealed class DiskGovernor(
     private void Check()
     {
         Checking?.Invoke();
+        IdleCheck?.Run();
         long free = Measure(deadlines.Now).FreeBytes;
         if (Math.Abs(free - _freeAtWake) >= log.SegmentBytes)
         {

@@ -71,6 +71,9 @@ internal sealed class ApplyPipeline
         Submitted = Planted.AppliedIsCommitAtStart ? Committed : default;
     }
 
+    /// <inheritdoc cref="Applier.Serving"/>
+    internal PendingSince Serving => _applier.Serving;
+
     /// <summary>The last committed entry, as of the core's latest output.</summary>
     internal LogIndex Committed { get; private set; }
 

@@ -9,8 +9,11 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
-    /// <inheritdoc cref="PublishedView.ApplyDelay"/>
-    internal TimeSpan ApplyDelay => IsStopped ? TimeSpan.Zero : _view.ApplyDelay(_services.Clock.Now);
+    /// <summary>For how long the state machine has been behind the log, or busy with a single request.</summary>
+    internal TimeSpan ApplyDelay => new(Math.Max(AgeOf(_view.Backlog).Ticks, AgeOf(_apply.Serving).Ticks));
+
+    /// <summary>For how long the group's oldest log write has been waiting for the disk.</summary>
+    internal TimeSpan LogDelay => AgeOf(_view.LogWrite);
 
     /// <inheritdoc cref="DamageRepair.Count"/>
     internal long Repairs => _repair.Damage.Count;
@@ -46,6 +49,8 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupSpace.ReportToLeader"/>
     internal Task<SpaceReport> ReportSpaceAsync(SpaceNeed need) =>
         _inbox.InvokeAsync<SpaceReport>((done, now) => done.SetResult(_writes.Space.ReportToLeader(need, now)));
+
+    private TimeSpan AgeOf(PendingSince work) => IsStopped ? TimeSpan.Zero : work.AgeAt(_services.Clock.Now);
 
     private GroupStatus Compose(RaftStatus? raft, Instant now)
     {

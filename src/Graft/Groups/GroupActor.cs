@@ -494,6 +494,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _members.FollowCore();
         _settings.Successors?.Update(Id, _core);
         _settings.Elections?.Publish(Id, _core);
+        _view.LogWrite.Set(_log.LacksSpace ? Instant.Never : _core.OldestPersistAt);
         bool isRestoring = _apply.IsRestoring || _core.IsReceivingSnapshot;
         if (_view.Update(_core, _apply.Applied, _members.RemovedAt, isRestoring) is { } before)
         {

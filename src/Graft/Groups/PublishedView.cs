@@ -11,9 +11,14 @@ internal sealed class PublishedView(GroupView first)
     private ulong _applied = first.Applied.Value;
     private int _version;
 
-    // A commit index that isn't applied yet, and the time at which this node learned of it.
+    // A commit index that isn't applied yet.
     private LogIndex _awaited;
-    private long _awaitedSince = long.MaxValue;
+
+    /// <summary>A lower bound of the time for which a committed entry has waited to be applied.</summary>
+    internal PendingSince Backlog { get; } = new();
+
+    /// <summary>The oldest log write that isn't durable yet, unless it waits for disk space.</summary>
+    internal PendingSince LogWrite { get; } = new();
 
     /// <summary>The group's state as of the last turn.</summary>
     internal GroupView Now => Volatile.Read(ref _view);
@@ -105,17 +110,14 @@ internal sealed class PublishedView(GroupView first)
         if (_view.Applied >= _view.Commit || _view.IsWitness)
         {
             _awaited = default;
-            Volatile.Write(ref _awaitedSince, long.MaxValue);
+            Backlog.Clear();
         }
         else if (_view.Applied >= _awaited)
         {
             _awaited = _view.Commit;
-            Volatile.Write(ref _awaitedSince, now.Ticks);
+            Backlog.Set(now);
         }
     }
-
-    /// <summary>Returns a lower bound of the time for which a committed entry has waited to be applied.</summary>
-    internal TimeSpan ApplyDelay(Instant now) => new(now.Ticks - Math.Min(now.Ticks, Volatile.Read(ref _awaitedSince)));
 
     /// <summary>Records the epoch of the published view.</summary>
     /// <returns>Whether the epoch is later than every previous epoch.</returns>

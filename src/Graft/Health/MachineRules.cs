@@ -12,6 +12,14 @@ internal static class MachineRules
         "Free up or add disk space, or delete data. No restart is needed."
     );
 
+    internal static readonly ConditionKind Stall = new(
+        "disk-stalled",
+        HealthQuestion.Write,
+        "A write to a node's disk has been pending for more than 5 seconds, or an idle node's test write has failed. "
+            + "For a learner, this only warns.",
+        "[Check the disk](slow.md#disk-latency) and the kernel's log, or [replace the node](replace-a-machine.md)."
+    );
+
     internal static readonly ConditionKind Flush = new(
         "flush",
         HealthQuestion.Write,
@@ -38,7 +46,13 @@ internal static class MachineRules
 
     internal static readonly Fact MemoryBudget = new("memory-budget");
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Disk, Flush, Memory, Clocks]);
+    /// <summary>The age of the oldest log write or test write that isn't durable yet.</summary>
+    internal static readonly Fact DiskDelayTicks = new("disk-delay");
+
+    /// <summary>The error of an idle node's last test write.</summary>
+    internal static readonly Fact DiskError = new("disk-error");
+
+    internal static readonly RuleSet Rules = new(Evaluate, [Disk, Stall, Flush, Memory, Clocks]);
 
     // The default size of a log segment. With less free space, a node of any release can't extend its log.
     private const long SegmentBytes = 64 << 20;
@@ -82,7 +96,11 @@ internal static class MachineRules
                     .On(member);
             }
 
-            if (vitals.FlushSlow is { } slow && slow > FlushMax)
+            if (OfStall(member, vitals) is { } stall)
+            {
+                yield return stall.Disabling(member);
+            }
+            else if (vitals.FlushSlow is { } slow && slow > FlushMax)
             {
                 yield return Flush
                     .Warning(
@@ -98,6 +116,21 @@ internal static class MachineRules
         {
             yield return clocks;
         }
+    }
+
+    // Heartbeats need no disk, so such a node still responds, and a leader without a successor stays the leader.
+    private static Condition? OfStall(MemberFacts member, NodeVitals vitals)
+    {
+        const string Check = "the node can't acknowledge writes. Check its disk and the kernel's log:";
+        ConditionState state = member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning;
+        var delay = new TimeSpan(DiskDelayTicks.Number(vitals) ?? 0);
+        string? problem =
+            delay > MembersView.CatchUpTimeout ? $"a write has been pending for {Durations.Roughly(delay)}"
+            : DiskError.Text(vitals) is { } error ? $"a test write failed: {error}"
+            : null;
+        return problem is null
+            ? null
+            : Stall.In(state, $"the disk of {member.Name} has stalled: {problem}", Check, "graft help slow");
     }
 
     private static Condition OfLowDisk(MemberFacts member, NodeVitals vitals)

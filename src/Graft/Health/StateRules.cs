@@ -5,7 +5,7 @@ namespace Graft;
 /// <summary>Checks that the members' state machines execute and apply writes.</summary>
 internal static class StateRules
 {
-    /// <summary>The longest time for which a committed entry of any group has been waiting to be applied.</summary>
+    /// <summary>The longest time for which a group's state machine has been behind, or busy with a request.</summary>
     internal static readonly Fact ApplyDelayTicks = new("apply-delay");
 
     internal static readonly ConditionKind Trouble = new(
@@ -18,8 +18,8 @@ internal static class StateRules
     internal static readonly ConditionKind ApplyLag = new(
         "apply-lag",
         HealthQuestion.Write,
-        "A committed entry has waited for more than 5 seconds to be applied on a node. For a learner, this "
-            + "only warns.",
+        "A node's state machine has been blocked, or behind the committed entries, for more than 5 seconds. For a "
+            + "learner, this only warns.",
         "Wait. If this persists, [look for a slow disk or a slow command](slow.md)."
     );
 
@@ -118,7 +118,7 @@ internal static class StateRules
             yield return ApplyLag
                 .In(
                     member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning,
-                    $"{node} has not applied writes that were committed {Durations.Roughly(delay)} ago",
+                    $"{node} has not applied writes for {Durations.Roughly(delay)}, or is that far behind",
                     "its state machine is slow, blocked, or still loading. Writes wait while such a node is the leader",
                     "graft help slow"
                 )

@@ -178,7 +178,10 @@ internal sealed class MemberReports
         GroupActor[] groups = _runtime.AllGroups();
         bool isFull = vitals.IsDiskFull || Array.Exists(groups, static group => group.IsDiskFull);
         DiskUsage? usage = groups.FirstOrDefault()?.DiskUsage;
-        return vitals with
+        IdleDiskCheck? idle = _runtime.IdleDiskCheck;
+        TimeSpan delay = groups.Select(static group => group.LogDelay).Append(idle?.Delay ?? default).Max();
+        vitals = MachineRules.DiskDelayTicks.Set(vitals, delay.Ticks);
+        return MachineRules.DiskError.Set(vitals, idle?.Error) with
         {
             IsDiskFull = isFull,
             IsDiskLow = usage is { IsLow: true },

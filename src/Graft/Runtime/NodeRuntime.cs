@@ -267,6 +267,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups)
         {
             Checking = () => Files?.Check(new NodeVitals()),
+            IdleCheck = new IdleDiskCheck(_seams.Disk.Tracking(), Clock, () => LogFlushes),
         };
         governor.ScheduleCheck();
         _services = new GroupServices

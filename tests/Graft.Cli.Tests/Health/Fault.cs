@@ -12,4 +12,11 @@ internal sealed record Fault(
     string Finding,
     Experiment Experiment,
     bool Works
-);
+)
+{
+    /// <summary>Whether the fault takes seconds to detect or to repair.</summary>
+    internal bool IsSlow { get; init; }
+
+    /// <summary>Whether the fault concerns the page store, which statement replication doesn't use.</summary>
+    internal bool NeedsEffects { get; init; }
+}

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Graft.Network;
 using Graft.Server;
 using Graft.Storage;
+using Graft.Storage.Tests.Disks;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;
@@ -13,6 +14,8 @@ internal sealed class FaultCluster : IAsyncDisposable
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("graft-faults-");
     private readonly GraftServer?[] _servers = new GraftServer?[3];
     private readonly long[] _freeBytes = [1L << 40, 1L << 40, 1L << 40];
+    private readonly FaultyCalls[] _calls = [new(), new(), new()];
+    private readonly ManualResetEventSlim _ending = new();
     private readonly List<string> _flags = [];
     private Action<ServerOptions> _configure = static _ => { };
     private string? _authorities;
@@ -34,7 +37,9 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _ending.Set();
         await Task.WhenAll(Enumerable.Range(0, Size).Select(StopAsync));
+        _ending.Dispose();
         _root.Delete(recursive: true);
     }
 
@@ -53,6 +58,9 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     internal void FillDisk(int node) => Volatile.Write(ref _freeBytes[node], 0);
 
+    /// <summary>Blocks a node's fsyncs until the test ends. Requires <see cref="FormWithFaultyDisksAsync"/>.</summary>
+    internal void HangDisk(int node) => _calls[node].Flushing = () => _ending.Wait(CancellationToken.None);
+
     /// <summary>Starts the nodes, and creates the table <c>t</c>.</summary>
     internal async Task FormAsync(int size)
     {
@@ -62,6 +70,12 @@ internal sealed class FaultCluster : IAsyncDisposable
         }
 
         await SucceedAsync("command", "CREATE TABLE IF NOT EXISTS t(a)");
+    }
+
+    internal Task FormWithFaultyDisksAsync(int size)
+    {
+        _configure += options => options.Disk = new FileDisk(options.DataDirectory!, _calls[options.Name![1] - '0']);
+        return FormAsync(size);
     }
 
     internal async Task FormWithSecretAsync()
@@ -136,11 +150,11 @@ internal sealed class FaultCluster : IAsyncDisposable
         await SucceedAsync("status", "--check");
     }
 
-    /// <summary>Starts a node whose log is compacted, so that a restart needs the snapshot.</summary>
-    internal async Task FormWithSnapshotAsync()
+    /// <summary>Starts nodes whose logs are compacted, so that a restart needs the snapshot.</summary>
+    internal async Task FormWithSnapshotAsync(int size = 1)
     {
-        await FormAsync(1);
-        await this[0].Node.Group().TakeSnapshotAsync();
+        await FormAsync(size);
+        await Task.WhenAll(Enumerable.Range(0, size).Select(node => this[node].Node.Group().TakeSnapshotAsync()));
         await SucceedAsync("command", "INSERT INTO t VALUES (0)");
     }
 

@@ -31,6 +31,57 @@ internal static class Faults
         ["the only disk full"] = new(One, FillDisks(0), "unwritable failing", Write, false),
         ["one of three disks full"] = new(Three, FillDisks(2), "disk failing", Write, true),
         ["all three disks full"] = new(Three, FillDisks(0, 1, 2), "unwritable failing", Write, false),
+        ["the only disk hangs while idle"] = new(
+            static c => c.FormWithFaultyDisksAsync(1),
+            HangDisk(0),
+            "unwritable failing",
+            Write,
+            false
+        )
+        {
+            IsSlow = true,
+        },
+        ["one of three disks hangs while idle"] = new(
+            static c => c.FormWithFaultyDisksAsync(3),
+            HangDisk(2),
+            "disk-stalled failing",
+            Restart(1),
+            false
+        )
+        {
+            IsSlow = true,
+        },
+        ["snapshot overwritten, and later the database truncated"] = new(
+            Compacted,
+            static async c =>
+            {
+                await OverwriteSnapshotAsync(c, "n0");
+                await c.SucceedAsync("status", "--check");
+                TruncateDatabase(c, "n0");
+            },
+            "repair warning",
+            Write,
+            true
+        )
+        {
+            IsSlow = true,
+            NeedsEffects = true,
+        },
+        ["a follower's snapshot overwritten and its database truncated"] = new(
+            static c => c.FormWithSnapshotAsync(3),
+            static async c =>
+            {
+                await OverwriteSnapshotAsync(c, "n1");
+                TruncateDatabase(c, "n1");
+            },
+            "repair warning",
+            Restart(2),
+            true
+        )
+        {
+            IsSlow = true,
+            NeedsEffects = true,
+        },
         ["data directory deleted"] = new(Three, Remove("n2"), "down failing", Restart(1), false),
         ["identity deleted"] = new(Three, Remove("n2/identity"), "down failing", Write, true),
         ["two logs deleted"] = new(Three, Remove("n1/log", "n2/log"), "no-quorum failing", Write, false),
@@ -152,8 +203,8 @@ internal static class Faults
         ["archive loss accepted"] = new(Archived, AcceptLossAsync, "", Write, true),
     };
 
-    /// <summary>Whether a fault needs several nodes, whose elections and timeouts take seconds.</summary>
-    internal static bool IsSlow(string name) => All[name].Form == Three;
+    /// <summary>Whether a fault takes seconds, as the elections and timeouts of several nodes do.</summary>
+    internal static bool IsSlow(string name) => All[name].IsSlow || All[name].Form == Three;
 
     private static Func<FaultCluster, Task> Put(string name, string text) =>
         cluster => File.WriteAllTextAsync(cluster.PathOf(name), text, TestContext.Current.CancellationToken);
@@ -167,6 +218,28 @@ internal static class Faults
             Array.ForEach(nodes, cluster.FillDisk);
             return Task.CompletedTask;
         };
+
+    private static Func<FaultCluster, Task> HangDisk(int node) =>
+        cluster =>
+        {
+            cluster.HangDisk(node);
+            return Task.CompletedTask;
+        };
+
+    // The node may be pruning an older snapshot, so only the newest one is certain to exist.
+    private static async Task OverwriteSnapshotAsync(FaultCluster cluster, string node)
+    {
+        await using var file = new FileStream(
+            cluster.Find($"{node}/snapshots", "*.snap")[^1],
+            FileMode.Open,
+            FileAccess.Write,
+            FileShare.ReadWrite
+        );
+        await file.WriteAsync(new byte[file.Length], TestContext.Current.CancellationToken);
+    }
+
+    private static void TruncateDatabase(FaultCluster cluster, string node) =>
+        File.WriteAllBytes(cluster.Find($"{node}/sqlite", "journal-*")[^1], []);
 
     // A rename is atomic, whereas a recursive deletion would race with the node's creation of files.
     private static Func<FaultCluster, Task> Remove(params string[] names) =>

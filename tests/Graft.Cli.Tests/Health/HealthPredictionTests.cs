@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Server.Tests;
+using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;
@@ -12,7 +13,12 @@ namespace Graft.Cli.Tests;
 public sealed class HealthPredictionTests
 {
     public static TheoryData<string> Names =>
-        [.. Faults.All.Keys.Where(static name => !Faults.IsSlow(name) || TestTier.IsAll)];
+        [
+            .. from each in Faults.All
+            where !Faults.IsSlow(each.Key) || TestTier.IsAll
+            where !each.Value.NeedsEffects || ServerReplication.Mode == ReplicationMode.Effects
+            select each.Key,
+        ];
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -19,6 +19,7 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     private static readonly LinuxCalls Linux = new();
 
+    private readonly Lock _gate = new();
     private readonly ISystemCalls _calls = SystemCalls.Current;
     private readonly Dictionary<string, Queue<int>> _errors = new(StringComparer.Ordinal);
 
@@ -33,6 +34,9 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     /// <summary>Is added to each inode number. Null imitates a system that reports none.</summary>
     internal long? InodeOffset { get; set; } = 1;
+
+    /// <summary>Called before each fsync of a file, and may block.</summary>
+    internal Action? Flushing { get; set; }
 
     internal bool FlushesAreSwallowed { get; set; }
 
@@ -53,7 +57,10 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
         SystemResult result = Fault(nameof(Open)) ?? _calls.Open(path, how, out handle);
         if (!result.Failed)
         {
-            Opened.Add(handle);
+            lock (_gate)
+            {
+                Opened.Add(handle);
+            }
         }
 
         return result;
@@ -100,8 +107,11 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
         return _calls.Write(handle, &part, 1, offset);
     }
 
-    public SystemResult Flush(SafeFileHandle handle) =>
-        Fault(nameof(Flush)) ?? (FlushesAreSwallowed ? default : _calls.Flush(handle));
+    public SystemResult Flush(SafeFileHandle handle)
+    {
+        Flushing?.Invoke();
+        return Fault(nameof(Flush)) ?? (FlushesAreSwallowed ? default : _calls.Flush(handle));
+    }
 
     public SystemResult FlushDirectory(SafeFileHandle handle) =>
         Fault(nameof(FlushDirectory)) ?? _calls.FlushDirectory(handle);
@@ -180,9 +190,12 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
 
     private SystemResult? Fault(string call)
     {
-        Made.Add(call);
-        return _errors.TryGetValue(call, out Queue<int>? errors) && errors.TryDequeue(out int error) && error != 0
-            ? new SystemResult(-1, error | Injected)
-            : null;
+        lock (_gate)
+        {
+            Made.Add(call);
+            return _errors.TryGetValue(call, out Queue<int>? errors) && errors.TryDequeue(out int error) && error != 0
+                ? new SystemResult(-1, error | Injected)
+                : null;
+        }
     }
 }

@@ -18,6 +18,9 @@ internal sealed class TestMachine : IStateMachine
     /// <summary>If set, applying waits for this task.</summary>
     internal Task? Gate { get; set; }
 
+    /// <summary>If set, capturing a snapshot waits for this task.</summary>
+    internal Task? CaptureGate { get; set; }
+
     public async ValueTask ApplyAsync(CommandBatch batch)
     {
         if (Gate is { } gate)
@@ -42,7 +45,15 @@ internal sealed class TestMachine : IStateMachine
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         ValueTask.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(string.Join(',', Applied)));
 
-    public ValueTask<IStateImage> CaptureAsync() => ValueTask.FromResult<IStateImage>(new Image([.. Applied]));
+    public async ValueTask<IStateImage> CaptureAsync()
+    {
+        if (CaptureGate is { } gate)
+        {
+            await gate;
+        }
+
+        return new Image([.. Applied]);
+    }
 
     public async ValueTask RestoreAsync(Stream image)
     {
