@@ -1,6 +1,3 @@
-#pragma warning disable CA1031 // Native callbacks pass every exception to CallbackGuard.
-
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Graft.Sqlite;
@@ -9,302 +6,92 @@ namespace Graft.Sqlite;
 /// The table-valued function <c>vector_top_k(index, vector, k)</c>, with the columns of libSQL's (vectorvtab.c).
 /// </summary>
 /// <remarks>
-/// This class connects <see cref="NearestSearch"/> to SQLite (https://sqlite.org/vtab.html#table_valued_functions). No
-/// exception escapes a callback.
+/// This class connects <see cref="NearestSearch"/> to SQLite (https://sqlite.org/vtab.html#table_valued_functions).
 /// </remarks>
-internal static unsafe class NearestTable
+internal sealed unsafe class NearestTable(VectorSearch vectors) : ReadOnlyTable(vectors.Connection.Library, Definition)
 {
     internal const string Name = "vector_top_k";
 
     /// <summary>The number of hidden columns, which precede the column <c>id</c>.</summary>
     internal const int ArgumentCount = 3;
 
-    // The number of methods in sqlite3_module version 0, up to xRename (https://sqlite.org/c3ref/module.html).
-    private const int MethodCount = 19;
+    private const string Definition = "CREATE TABLE x(idx HIDDEN, vector HIDDEN, k HIDDEN, id)";
 
     // SQLITE_INDEX_CONSTRAINT_EQ.
     private const byte IsEqual = 2;
 
-    private static readonly nint Module = MakeModule();
-
-    /// <summary>Registers the table on a connection.</summary>
-    /// <param name="connection">The connection.</param>
-    /// <param name="owner">The <see cref="GCHandle"/> of the connection's <see cref="VectorSearch"/>.</param>
+    /// <summary>Registers the table on the connection of a vector search.</summary>
     /// <exception cref="SqliteException">SQLite rejected the registration.</exception>
-    internal static void Register(SqliteConnection connection, nint owner)
+    internal static void Register(VectorSearch search)
     {
-        int code;
-        fixed (byte* name = SqliteLibrary.Terminated(Name))
-        {
-            code = connection.Library.CreateModule(connection.Handle, name, Module, owner, 0);
-        }
-
-        if (code != ResultCode.Ok)
-        {
-            throw connection.Failed(code);
-        }
-
-        // A virtual table declares its columns on first use. Trigger that now, because an authorizer would mistake the
-        // declaration for a schema change.
-        connection.PrepareIfValid($"SELECT 1 FROM {Name}")?.Dispose();
+        new NearestTable(search).AddTo(search.Connection, Name);
+        search.Connection.PrepareIfValid($"SELECT 1 FROM {Name}")?.Dispose();
     }
 
-    private static nint MakeModule()
+    protected override int ChoosePlan(nint indexInfo)
     {
-        // The layout is the version (an int) followed by the methods. Without xCreate, the table is usable only under
-        // the module's name.
-        nint* methods = (nint*)NativeMemory.AllocZeroed(MethodCount + 1, (nuint)sizeof(nint));
-        methods[2] = (nint)(delegate* unmanaged[Cdecl]<nint, nint, int, byte**, Table**, byte**, int>)&Connect;
-        methods[3] = (nint)(delegate* unmanaged[Cdecl]<Table*, IndexInfo*, int>)&Plan;
-        methods[4] = (nint)(delegate* unmanaged[Cdecl]<Table*, int>)&Disconnect;
-        methods[6] = (nint)(delegate* unmanaged[Cdecl]<Table*, Cursor**, int>)&Open;
-        methods[7] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, int>)&Close;
-        methods[8] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, int, byte*, int, nint*, int>)&Filter;
-        methods[9] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, int>)&Next;
-        methods[10] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, int>)&IsAtEnd;
-        methods[11] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, nint, int, int>)&Column;
-        methods[12] = (nint)(delegate* unmanaged[Cdecl]<Cursor*, long*, int>)&RowId;
-        return (nint)methods;
+        var info = (IndexInfo*)indexInfo;
+        int passed = 0;
+        for (int argument = 0; argument < ArgumentCount; argument++)
+        {
+            (int usable, bool isGiven) = (-1, false);
+            for (int i = 0; i < info->ConstraintCount; i++)
+            {
+                Constraint constraint = info->Constraints[i];
+                bool isArgument = constraint.Column == argument && constraint.Operator == IsEqual;
+                isGiven |= isArgument;
+                usable = isArgument && constraint.IsUsable != 0 ? i : usable;
+            }
+
+            if (usable >= 0)
+            {
+                info->Usages[usable] = new ConstraintUsage { Argument = ++passed, IsOmitted = 1 };
+            }
+            else if (isGiven)
+            {
+                // The argument comes from another table, which must precede this one in the join.
+                return ResultCode.Constraint;
+            }
+        }
+
+        // Every search scans a table, so the planner should make it the outer loop.
+        (info->EstimatedCost, info->EstimatedRows) = (1e9, 10);
+        return ResultCode.Ok;
     }
 
-    private static VectorSearch OwnerOf(nint handle) => (VectorSearch)GCHandle.FromIntPtr(handle).Target!;
+    protected override ITableCursor OpenCursor() => new SearchCursor(new NearestSearch(vectors));
 
-    private static NearestSearch SearchOf(Cursor* cursor) => (NearestSearch)GCHandle.FromIntPtr(cursor->Search).Target!;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Connect(nint database, nint owner, int count, byte** arguments, Table** table, byte** message)
+    private sealed class SearchCursor(NearestSearch search) : ITableCursor
     {
-        try
+        public bool IsAtEnd => search.IsAtEnd;
+
+        public long RowId => search.RowId;
+
+        public void Dispose() => search.Dispose();
+
+        public int Start(int count, nint* values)
         {
-            int code;
-            fixed (byte* shape = "CREATE TABLE x(idx HIDDEN, vector HIDDEN, k HIDDEN, id)\0"u8)
-            {
-                code = OwnerOf(owner).Connection.Library.DeclareVirtualTable(database, shape);
-            }
-
-            if (code == ResultCode.Ok)
-            {
-                *table = (Table*)NativeMemory.AllocZeroed((nuint)sizeof(Table));
-                (*table)->Owner = owner;
-            }
-
-            return code;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Plan(Table* table, IndexInfo* info)
-    {
-        try
-        {
-            int passed = 0;
-            for (int argument = 0; argument < ArgumentCount; argument++)
-            {
-                (int usable, bool isGiven) = (-1, false);
-                for (int i = 0; i < info->ConstraintCount; i++)
-                {
-                    Constraint constraint = info->Constraints[i];
-                    bool isArgument = constraint.Column == argument && constraint.Operator == IsEqual;
-                    isGiven |= isArgument;
-                    usable = isArgument && constraint.IsUsable != 0 ? i : usable;
-                }
-
-                if (usable >= 0)
-                {
-                    info->Usages[usable] = new ConstraintUsage { Argument = ++passed, IsOmitted = 1 };
-                }
-                else if (isGiven)
-                {
-                    // The argument comes from another table, which must precede this one in the join.
-                    return ResultCode.Constraint;
-                }
-            }
-
-            // Every search scans a table, so the planner should make it the outer loop.
-            (info->EstimatedCost, info->EstimatedRows) = (1e9, 10);
+            search.Start(count, values);
             return ResultCode.Ok;
         }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
 
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Disconnect(Table* table)
-    {
-        try
+        public int MoveNext()
         {
-            NativeMemory.Free(table);
+            search.MoveNext();
             return ResultCode.Ok;
         }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
 
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Open(Table* table, Cursor** cursor)
-    {
-        try
-        {
-            var search = new NearestSearch(OwnerOf(table->Owner));
-            *cursor = (Cursor*)NativeMemory.AllocZeroed((nuint)sizeof(Cursor));
-            (*cursor)->Search = GCHandle.ToIntPtr(GCHandle.Alloc(search));
-            return ResultCode.Ok;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Close(Cursor* cursor)
-    {
-        try
-        {
-            SearchOf(cursor).Dispose();
-            GCHandle.FromIntPtr(cursor->Search).Free();
-            NativeMemory.Free(cursor);
-            return ResultCode.Ok;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Filter(Cursor* cursor, int plan, byte* name, int count, nint* values)
-    {
-        try
-        {
-            try
-            {
-                SearchOf(cursor).Start(count, values);
-                return ResultCode.Ok;
-            }
-            catch (SqliteException failed)
-            {
-                return Report(cursor->Table, failed);
-            }
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Next(Cursor* cursor)
-    {
-        try
-        {
-            try
-            {
-                SearchOf(cursor).MoveNext();
-                return ResultCode.Ok;
-            }
-            catch (SqliteException failed)
-            {
-                return Report(cursor->Table, failed);
-            }
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    // Makes an error that of the client's statement. The code still distinguishes results from failures of this node.
-    private static int Report(Table* table, SqliteException failed)
-    {
-        if (failed.InnerException is { } callbackFailure)
-        {
-            return CallbackGuard.Fail(callbackFailure, failed.Code);
-        }
-
-        // SQLite takes the message after each call, and frees it.
-        byte[] message = SqliteLibrary.Terminated(failed.Message);
-        table->Message = OwnerOf(table->Owner).Connection.Library.Allocate(message.Length);
-        if (table->Message != null)
-        {
-            message.CopyTo(new Span<byte>(table->Message, message.Length));
-        }
-
-        return failed.Code;
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int IsAtEnd(Cursor* cursor)
-    {
-        try
-        {
-            return SearchOf(cursor).IsAtEnd ? 1 : 0;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, 1);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Column(Cursor* cursor, nint context, int column)
-    {
-        try
+        public void ReturnColumn(nint context, int column)
         {
             if (column == ArgumentCount)
             {
-                SearchOf(cursor).ReturnKey(context);
+                search.ReturnKey(context);
             }
             else
             {
-                SearchOf(cursor).ReturnArgument(context, column);
+                search.ReturnArgument(context, column);
             }
-
-            return ResultCode.Ok;
         }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int RowId(Cursor* cursor, long* rowId)
-    {
-        try
-        {
-            *rowId = SearchOf(cursor).RowId;
-            return ResultCode.Ok;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.Internal);
-        }
-    }
-
-    // SQLite's base structs (sqlite3_vtab, sqlite3_vtab_cursor) come first, followed by our fields.
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Table
-    {
-        internal nint Module;
-        internal int References;
-        internal byte* Message;
-        internal nint Owner;
-    }
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Cursor
-    {
-        internal Table* Table;
-        internal nint Search;
     }
 
     // The first members of sqlite3_index_info (https://sqlite.org/c3ref/index_info.html).

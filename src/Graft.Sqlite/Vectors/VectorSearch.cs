@@ -62,7 +62,7 @@ internal sealed unsafe class VectorSearch : IDisposable
                 Register(i);
             }
 
-            NearestTable.Register(connection, GCHandle.ToIntPtr(_self));
+            NearestTable.Register(this);
         }
         catch
         {
