@@ -1,7 +1,6 @@
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Sqlite;
-using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -67,25 +66,6 @@ internal static class ArchiveFailure
             Hints = [$"graft archive {ShellWord.Of(archive.Url)}", "graft doctor"],
         };
 
-    private static bool IsFull(Exception failed)
-    {
-        for (Exception? cause = failed; cause is not null; cause = cause.InnerException)
-        {
-            if (
-                cause
-                    is DiskException { Error: DiskError.NoSpace }
-                        or RejectedException { Reason: RejectReason.DiskFull }
-                || (cause is SqliteException sqlite && ResultCode.Primary(sqlite.Code) == ResultCode.Full)
-                || (cause is IOException system && DiskException.ErrorOf(system) == DiskError.NoSpace)
-            )
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private static Failure OfLibrary(LibraryMismatchException other, OpenArchive archive) =>
         new(FailureCode.Incompatible, "the log can't be replayed because the nodes used a different SQLite library")
         {
@@ -121,15 +101,7 @@ internal static class ArchiveFailure
             },
             RestorePointUnavailableException missing => RestorePointText.Describe(missing, archive),
             AmbiguousTimeException ambiguous => RestorePointText.Describe(ambiguous, archive),
-            _ when IsFull(failed) => new Failure(FailureCode.Error, "the disk is full, so nothing was restored")
-            {
-                Facts =
-                [
-                    "a restore needs free disk space of about four times the database size, in the directory of the "
-                        + "--to file or, without --to, in the temporary directory",
-                ],
-                Hints = ["TMPDIR=DIRECTORY graft ..., to use a different temporary directory"],
-            },
+            _ when ScratchSpaceFailure.IsFull(failed) => ScratchSpaceFailure.Full,
             OperationCanceledException => new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"),
 
             // Replay halted on an entry that the nodes applied successfully.

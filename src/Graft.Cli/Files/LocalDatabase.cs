@@ -69,6 +69,10 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         {
             ExternalFile.Copy(path, copy, library);
         }
+        catch (Exception failed) when (ScratchSpaceFailure.IsFull(failed))
+        {
+            throw new FailureException(ScratchSpaceFailure.Full);
+        }
         catch (Exception failed) when (failed is DatabaseFileException or IOException or UnauthorizedAccessException)
         {
             throw Unreadable(path, failed);

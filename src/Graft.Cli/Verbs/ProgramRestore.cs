@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text;
 using Graft.DatabasePages;
 using Graft.Programs;
@@ -150,6 +149,10 @@ internal sealed class ProgramRestore(
             TreeTotals totals = await TreeFiles.WriteBundleAsync(items, bundle, cancellationToken);
             directory.Skipped.ForEach(path => run.Inform($"skipped {path}, which is not a file, directory or link"));
             return new Source(bundle, TreeFiles.Describe(totals), Database: null, totals);
+        }
+        catch (Exception failed) when (ScratchSpaceFailure.IsFull(failed))
+        {
+            throw new FailureException(ScratchSpaceFailure.Full);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
@@ -399,8 +402,7 @@ internal sealed class ProgramRestore(
             return null;
         }
 
-        string path = run.Typed.GetValue(flags.Copy)
-            ?? string.Create(CultureInfo.InvariantCulture, $"before-{target.Index}{(database is null ? "" : ".db")}");
+        string path = run.Typed.GetValue(flags.Copy) ?? SafetyCopy.DefaultPath(target.Index, database is null ? "" : ".db");
         const string Advice = "use --safety-copy to choose another path; nothing was changed";
         TreeFiles.ThrowIfExists(path, Advice);
         Backup.ThrowIfExists(path, replaces: false, Advice);

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text;
 using Graft.Sqlite;
 
@@ -150,7 +149,7 @@ internal static class RestoreVerb
             string? safety =
                 tables.Count == 0 || run.Typed.GetValue(noCopy)
                     ? null
-                    : run.Typed.GetValue(copy) ?? string.Create(CultureInfo.InvariantCulture, $"before-{index}.db");
+                    : run.Typed.GetValue(copy) ?? SafetyCopy.DefaultPath(index, ".db");
             if (safety is not null)
             {
                 Backup.ThrowIfExists(
@@ -303,6 +302,10 @@ internal static class RestoreVerb
             using DatabaseFile file = DatabaseFile.Open(content, library);
             file.CopyTo(copy);
             return LocalDatabase.Check(copy, library, isToBeLoaded: true);
+        }
+        catch (Exception failed) when (ScratchSpaceFailure.IsFull(failed))
+        {
+            throw new FailureException(ScratchSpaceFailure.Full);
         }
         catch (Exception exception)
             when (exception

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
@@ -203,6 +204,45 @@ public sealed class CompleteRestoreTests : IDisposable
         );
 
         Assert.StartsWith("not enough disk space", refused.Failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_full_temporary_directory_is_not_blamed_on_the_backup()
+    {
+        await using GraftServer server = await StartAsync("new", archive: null);
+        string dump = _scratch.PathOf("night.sql");
+
+        // At this limit, SQLite fails with SQLITE_FULL, as it does on a full disk.
+        await File.WriteAllTextAsync(dump, "PRAGMA max_page_count=2; CREATE TABLE t AS SELECT zeroblob(99999);", Token);
+
+        TestTerminal failed = await ExpectAsync(server, FailureCode.Error, "restore", dump);
+
+        Assert.Contains("TMPDIR=", failed.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_safety_copy_of_an_interrupted_restore_does_not_block_the_next_one()
+    {
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync(server, "command", "CREATE TABLE t(a)");
+        string backup = _scratch.PathOf("night.db");
+        DatabaseFile.Make(backup, "CREATE TABLE t(a)");
+        string leftover = await PlanSafetyCopyAsync();
+        await File.WriteAllTextAsync(leftover, "", Token);
+        try
+        {
+            Assert.NotEqual(leftover, await PlanSafetyCopyAsync(), StringComparer.Ordinal);
+        }
+        finally
+        {
+            File.Delete(leftover);
+        }
+
+        async Task<string> PlanSafetyCopyAsync()
+        {
+            using var plan = JsonDocument.Parse(await RunAsync(server, "restore", backup, "--dry-run", "--json"));
+            return plan.RootElement.GetProperty("safetyCopy").GetString()!;
+        }
     }
 
     [Fact]
