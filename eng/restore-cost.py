@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Measures the time, memory and disk space of graft restore into a new cluster, on Linux.
 
-The data is random, so it doesn't compress. All files are in TMPDIR. The results are in docs/reference/restores.md.
+Fails unless every node ends up with the source's rows. The data is random, so it doesn't compress. All files are in
+TMPDIR. The results are in docs/reference/restores.md.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
-import json
 import os
 import shutil
 import signal
@@ -17,15 +18,31 @@ import sys
 import tempfile
 import time
 import urllib.request
+import zlib
 
 MIB = 1 << 20
-ROWS_PER_MIB = 256  # One row per page.
+PAGE_BYTES = 4096
+ROW_BYTES = 4000  # One row per page.
+POOL_ROWS = 16384  # The values repeat after 64 MiB, which is faster than generating all of them.
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def get(address, path):
     with HTTP.open(f"http://{address}{path}", timeout=600) as response:
         return response.read()
+
+
+def digest(database):
+    """Returns the number of rows in a database file and a checksum of their IDs and values, wherever they are stored.
+
+    See "B-tree Pages" in https://www.sqlite.org/fileformat2.html.
+    """
+    rows = checksum = 0
+    while page := database.read(PAGE_BYTES):
+        if page[0] == 0x0D and page[3:5] == b"\0\1":  # A table's leaf page with one cell.
+            rows += 1
+            checksum += zlib.crc32(page[int.from_bytes(page[8:10], "big"):])
+    return rows, checksum
 
 
 def disk_usage(directory):
@@ -42,6 +59,11 @@ def peak_memory(process):
         return next((int(line.split()[1]) // 1024 for line in status if line.startswith("VmHWM")), 0)
 
 
+def cpu_seconds(process):
+    with open(f"/proc/{process.pid}/stat") as stat:
+        return sum(map(int, stat.read().rpartition(")")[2].split()[11:13])) // os.sysconf("SC_CLK_TCK")
+
+
 def spawn(cleanup, *command, **options):
     process = subprocess.Popen(command, **options)
     cleanup.callback(process.wait)
@@ -54,7 +76,7 @@ def start_node(cleanup, graft, directory, seed, *flags):
         probe.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{probe.getsockname()[1]}"
     process = spawn(cleanup, graft, "start", address, "-c", seed or address, "--data", directory, *flags,
-                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                    stdout=subprocess.DEVNULL)
     while process.poll() is None:
         with contextlib.suppress(OSError):
             get(address, "/readyz")
@@ -64,13 +86,20 @@ def start_node(cleanup, graft, directory, seed, *flags):
 
 
 def create_source(options):
+    """Returns the source's path and digest."""
     with contextlib.closing(sqlite3.connect("source.db")) as source:
         source.executescript(
-            "PRAGMA synchronous=OFF; CREATE TABLE t(id INTEGER PRIMARY KEY, v); WITH RECURSIVE s(i) AS (SELECT 1 "
-            f"UNION ALL SELECT i + 1 FROM s WHERE i < {options.database * ROWS_PER_MIB}) "
-            "INSERT INTO t(v) SELECT randomblob(4000) FROM s")
+            f"PRAGMA page_size={PAGE_BYTES}; PRAGMA synchronous=OFF; PRAGMA temp_store=MEMORY; "
+            "CREATE TABLE t(id INTEGER PRIMARY KEY, v); "
+            "WITH RECURSIVE pool(i, v) AS MATERIALIZED "
+            f"(SELECT 0, NULL UNION ALL SELECT i + 1, randomblob({ROW_BYTES}) FROM pool WHERE i < {POOL_ROWS}), "
+            f"copies(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM copies WHERE i < {options.database}) "
+            "INSERT INTO t(v) SELECT v FROM copies CROSS JOIN pool WHERE v NOTNULL "
+            f"LIMIT {options.database * MIB // PAGE_BYTES}")
+    with open("source.db", "rb", buffering=MIB) as file:
+        expected = digest(file)
     if options.source == "file":
-        return "source.db"
+        return "source.db", expected
     os.mkdir("archive")
     with contextlib.ExitStack() as cleanup:
         address, _ = start_node(cleanup, options.graft, "old", None, "--archive", "archive")
@@ -78,11 +107,11 @@ def create_source(options):
             subprocess.run([options.graft, *command, "-q", "-c", address], check=True, stdout=subprocess.DEVNULL)
     os.remove("source.db")
     shutil.rmtree("old")
-    return "archive"
+    return "archive", expected
 
 
 def measure(options, cleanup):
-    source = create_source(options)
+    source, expected = create_source(options)
     directories, nodes = [f"node{number}" for number in range(options.nodes)], []
     for directory in directories:
         os.mkdir(directory)
@@ -93,20 +122,35 @@ def measure(options, cleanup):
                                 "--memory", options.memory, "--replication", options.mode))
     os.mkdir("client")
     peaks, memory, start = dict.fromkeys(["client", *directories], 0), 0, time.monotonic()
+    cpu, idle = 0, [cpu_seconds(process) for _, process in nodes]
     client = spawn(cleanup, options.graft, "restore", source, "-c", nodes[0][0],
                    env={**os.environ, "TMPDIR": os.path.abspath("client")})
-    while client.poll() is None:
-        memory = max(memory, peak_memory(client))
+
+    def wait_for_all_nodes():
+        if client.wait():
+            sys.exit(client.returncode)
+        print(f"the command exited after {time.monotonic() - start:.0f} s", flush=True)
+        for address, _ in nodes:
+            get(address, "/db/query?level=linearizable&timeout=600s&q=SELECT+max(id)+FROM+t")
+
+    restore = concurrent.futures.ThreadPoolExecutor().submit(wait_for_all_nodes)
+    while not restore.done():
+        with contextlib.suppress(OSError):
+            memory, cpu = max(memory, peak_memory(client)), cpu_seconds(client)
         peaks = {directory: max(peak, disk_usage(directory)) for directory, peak in peaks.items()}
-        time.sleep(0.05)
-    if client.returncode:
-        sys.exit(client.returncode)
-    print(f"{time.monotonic() - start:.0f} s\nclient: memory {memory} MiB, disk {peaks['client']} MiB")
-    for directory, (address, process) in zip(directories, nodes):
-        result = json.loads(get(address, "/db/query?level=linearizable&timeout=600s&q=SELECT+max(id)+FROM+t"))
-        if result["results"][0].get("values") != [[options.database * ROWS_PER_MIB]]:
-            sys.exit(f"{directory} lacks rows: {result}")
-        print(f"{directory}: memory {peak_memory(process)} MiB, disk {peaks[directory]} MiB")
+        if os.path.isfile(source) and disk_usage(f"{directories[0]}/uploads"):
+            os.remove(source)  # The command uploads its own copy, and the nodes share this disk.
+        time.sleep(0.1)
+    restore.result()
+    print(f"{time.monotonic() - start:.0f} s\nclient: CPU {cpu} s, memory {memory} MiB, disk {peaks['client']} MiB")
+    for directory, (_, process), before in zip(directories, nodes, idle):
+        print(f"{directory}: CPU {cpu_seconds(process) - before} s, memory {peak_memory(process)} MiB, "
+              f"disk {peaks[directory]} MiB", flush=True)
+    for directory, (address, _) in zip(directories, nodes):
+        with HTTP.open(f"http://{address}/db/backup?noleader", timeout=600) as backup:
+            if (found := digest(backup)) != expected:
+                sys.exit(f"{directory} has the rows and checksum {found}, but the source had {expected}")
+    print(f"all nodes have the source's {expected[0]} rows")
     subprocess.run([options.graft, "command", "DELETE FROM t WHERE id = 1", "-q", "-c", nodes[0][0]], check=True)
 
 

@@ -402,7 +402,8 @@ internal sealed class ProgramRestore(
             return null;
         }
 
-        string path = run.Typed.GetValue(flags.Copy) ?? SafetyCopy.DefaultPath(target.Index, database is null ? "" : ".db");
+        string path = run.Typed.GetValue(flags.Copy)
+            ?? SafetyCopy.DefaultPath(target.Index, database is null ? "" : ".db");
         const string Advice = "use --safety-copy to choose another path; nothing was changed";
         TreeFiles.ThrowIfExists(path, Advice);
         Backup.ThrowIfExists(path, replaces: false, Advice);
