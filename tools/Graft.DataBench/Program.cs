@@ -1,3 +1,6 @@
 using Graft.DataBench;
+using Graft.DataBench.Comparison;
 
-return await DataCommand.RunAsync(args);
+return args is ["postgres", .. var options]
+    ? await ComparisonCommand.RunAsync(options)
+    : await DataCommand.RunAsync(args);

@@ -83,7 +83,7 @@ internal sealed class Shop : IAsyncDisposable
     /// <summary>Starts a PostgreSQL server with default settings.</summary>
     internal static async Task<Shop> OfPostgresAsync(string programs, string root, CancellationToken stop)
     {
-        PostgresServer server = await PostgresServer.StartAsync(programs, Path.Join(root, "postgres"), stop);
+        PostgresServer server = await PostgresServer.StartAsync(programs, Path.Join(root, "postgres"), [], stop);
         NpgsqlDataSource source = NpgsqlDataSource.Create(server.ConnectionString);
         return new Shop("PostgreSQL", source.CreateConnection, options => options.UseNpgsql(source), source, server);
     }

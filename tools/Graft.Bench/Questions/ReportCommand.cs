@@ -37,6 +37,7 @@ internal static class ReportCommand
             Individual benchmarks have their own options (./bench NAME --help):
 
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
+              postgres                                                     SQL against replicated PostgreSQL
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
               vectors                                                      vector search against libSQL

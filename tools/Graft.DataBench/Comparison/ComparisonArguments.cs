@@ -1,0 +1,118 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Graft.Bench.Http;
+
+namespace Graft.DataBench.Comparison;
+
+/// <summary>The options of <c>./bench postgres</c>.</summary>
+internal sealed record ComparisonArguments
+{
+    internal static string Usage =>
+        $"""
+            Usage: ./bench postgres [options]
+
+            Compares three Graft servers with a PostgreSQL primary and two standbys, through ADO.NET. Both acknowledge a
+            commit after fsync on two of three nodes. Fails if the tables don't match the acknowledged operations.
+            Requires Linux, and takes about 20 minutes. See docs/internals/benchmarks.md.
+
+              --workloads A,…  some of the workloads below                    (all)
+              --clients N,…    concurrent clients, each 1 to 200              (1,64)
+              --delays MS,…    round trips between the nodes, each 0 to 200   (0,30)
+              --seconds S      seconds per measurement, 0.1 to 600            (3)
+              --rounds N       number of rounds, 1 to 99                      (3)
+              --warm-up S      seconds of load before the first round         (36)
+              --postgres DIR   directory of the PostgreSQL binaries           (installed from conda-forge)
+              --graft PATH     the Graft.Cli.dll to measure                   (the one that ./graft runs)
+              --dir PATH       where to create the temporary data directory   (the system's temporary directory)
+              --help           print this help
+
+            {string.Join('\n', Workload.All.Select(static each => $"  {each.Name, -21} {each.Title}"))}
+            """;
+
+    internal IReadOnlyList<Workload> Workloads { get; private init; } = Workload.All;
+
+    internal IReadOnlyList<int> Clients { get; private init; } = [1, 64];
+
+    internal IReadOnlyList<int> Delays { get; private init; } = [0, 30];
+
+    internal double Seconds { get; private init; } = 3;
+
+    internal int Rounds { get; private init; } = 3;
+
+    internal double WarmUpSeconds { get; private init; } = 36;
+
+    internal string Postgres { get; private init; } = "";
+
+    internal string Graft { get; private init; } = "";
+
+    internal string Directory { get; private init; } = Path.GetTempPath();
+
+    internal static bool TryParse(
+        ReadOnlySpan<string> args,
+        out ComparisonArguments arguments,
+        [NotNullWhen(false)] out string? error
+    )
+    {
+        arguments = new ComparisonArguments();
+        for (; !args.IsEmpty; args = args[2..])
+        {
+            (string option, string value) = (args[0], args.Length < 2 ? "" : args[1]);
+            if (value.Length == 0 || arguments.With(option, value) is not { } next)
+            {
+                error = Usage.Contains($"  {option} ", StringComparison.Ordinal)
+                    ? $"Invalid value '{value}' for {option}. The options are listed below."
+                    : $"Unknown option '{option}' for ./bench postgres. The options are listed below.";
+                return false;
+            }
+
+            arguments = next;
+        }
+
+        error =
+            !File.Exists(Path.Join(arguments.Postgres, "initdb")) ? $"There is no initdb in '{arguments.Postgres}'."
+            : !File.Exists(arguments.Graft) ? $"The file '{arguments.Graft}' doesn't exist."
+            : null;
+        return error is null;
+    }
+
+    // Returns null if the option is unknown or the value is invalid.
+    private ComparisonArguments? With(string option, string value) =>
+        option switch
+        {
+            "--workloads" when ParseWorkloads(value) is { } list => this with { Workloads = list },
+            "--clients" when ParseNumbers(value, min: 1) is { } list => this with { Clients = list },
+            "--delays" when ParseNumbers(value, min: 0) is { } list => this with { Delays = list },
+            "--seconds" when ParseSeconds(value) is { } seconds => this with { Seconds = seconds },
+            "--warm-up" when ParseSeconds(value) is { } seconds => this with { WarmUpSeconds = seconds },
+            "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
+            "--postgres" => this with { Postgres = Path.GetFullPath(value) },
+            "--graft" => this with { Graft = value },
+            "--dir" when System.IO.Directory.Exists(value) => this with { Directory = Path.GetFullPath(value) },
+            _ => null,
+        };
+
+    private static Workload[]? ParseWorkloads(string value)
+    {
+        string[] names = [.. value.Split(',').Distinct(StringComparer.Ordinal)];
+        Workload[] found = [.. names.Select(Workload.Find).OfType<Workload>()];
+        return found.Length == names.Length ? found : null;
+    }
+
+    private static int[]? ParseNumbers(string value, int min)
+    {
+        int[] numbers =
+        [
+            .. value
+                .Split(',')
+                .Select(static each => int.TryParse(each, CultureInfo.InvariantCulture, out int number) ? number : -1)
+                .Distinct(),
+        ];
+        return Array.TrueForAll(numbers, number => number >= min && number <= 200) ? numbers : null;
+    }
+
+    private static double? ParseSeconds(string value) =>
+        double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
+        && seconds is >= 0.1 and <= 600
+            ? seconds
+            : null;
+}

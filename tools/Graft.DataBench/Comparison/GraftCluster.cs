@@ -1,0 +1,78 @@
+using System.Data.Common;
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json;
+using Graft.Bench;
+using Graft.Bench.Http;
+using Graft.Data;
+
+namespace Graft.DataBench.Comparison;
+
+/// <summary>Three <c>graft start</c> processes. The first is the leader.</summary>
+/// <param name="program">The path of Graft.Cli.dll.</param>
+internal sealed class GraftCluster(string program) : IComparedCluster
+{
+    private readonly List<ServerChild> _servers = [];
+    private string _leader = "";
+    private long _term;
+
+    public string Name { get; } = $"Graft {FileVersionInfo.GetVersionInfo(program).ProductVersion?.Split('+')[0]}";
+
+    public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
+
+    public async Task StartAsync(string root, Func<int, int> route, CancellationToken stop)
+    {
+        string? first = null;
+        foreach (int port in FreePorts.Find(3))
+        {
+            string advertised = AddressOf(route(port));
+            string[] peer = first is null ? ["--bootstrap"] : ["-c", first];
+            string data = Path.Join(root, $"graft{_servers.Count}");
+
+            // The longer election timeout keeps the leader in place while the clients saturate the machine.
+            string[] options = ["--election-timeout", "2s", "--log-level", "warn", "--json", "--tied"];
+            _servers.Add(
+                ServerChild.Start(
+                    "dotnet",
+                    [program, "start", AddressOf(port), "--advertise", advertised, "--data", data, .. peer, .. options]
+                )
+            );
+            await _servers[^1].ReadLineAsync(stop);
+            _leader = first is null ? AddressOf(port) : _leader;
+            first ??= advertised;
+        }
+
+        _term = await ReadTermAsync(stop);
+    }
+
+    public DbConnection Connect(bool usesLease) =>
+        new GraftConnection(usesLease ? $"Host={_leader};Consistency=Lease" : $"Host={_leader}");
+
+    public async Task ExpectUnchangedAsync(CancellationToken stop)
+    {
+        _servers.ForEach(static server => server.ExpectRunning());
+        if (await ReadTermAsync(stop) != _term)
+        {
+            throw new BenchmarkFailedException("Graft held an election, so the results are invalid.");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ServerChild server in _servers)
+        {
+            await server.DisposeAsync();
+        }
+    }
+
+    private static string AddressOf(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
+
+    private async Task<long> ReadTermAsync(CancellationToken stop)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using JsonDocument status = JsonDocument.Parse(
+            await http.GetStringAsync(new Uri($"http://{_leader}/status"), stop)
+        );
+        return status.RootElement.GetProperty("store").GetProperty("raft").GetProperty("term").GetInt64();
+    }
+}

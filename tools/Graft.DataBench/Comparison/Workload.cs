@@ -1,0 +1,149 @@
+using Graft.Bench;
+
+namespace Graft.DataBench.Comparison;
+
+/// <summary>An operation that each client repeats.</summary>
+/// <param name="Name">The name on the command line.</param>
+/// <param name="Title">The name in the results.</param>
+/// <param name="RunAsync">Runs the operation once, and records it in the client's ledger.</param>
+internal sealed record Workload(string Name, string Title, Func<SqlClient, Task> RunAsync)
+{
+    internal const int Accounts = 100_000;
+    internal const int Tellers = 100;
+    internal const int Branches = 10;
+    internal const int HotRows = 10;
+
+    internal static string Filler { get; } = new('x', 100);
+
+    internal static Workload Insert { get; } = new("insert", "Single insert", InsertAsync);
+
+    internal static Workload Read { get; } = new("read", "Point read", ReadAsync);
+
+    internal static Workload LeaseRead { get; } = Read.WithLease();
+
+    private static Workload Disjoint { get; } =
+        new("disjoint", "Transaction on disjoint rows", static client => IncrementAsync(client, HotRows + client.Id));
+
+    private static Workload TpcB { get; } = new("tpcb", "Interactive TPC-B", TransferAsync);
+
+    internal static IReadOnlyList<Workload> All { get; } =
+    [
+        Insert,
+        Read,
+        LeaseRead,
+        Disjoint,
+        Disjoint.WithLease(),
+        Disjoint.Optimistic(),
+        new("hot", "Transaction on ten hot rows", static client => IncrementAsync(client, client.Random.Next(HotRows))),
+        TpcB,
+        TpcB.Optimistic(),
+        new("batch", "TPC-B in one batch", TransferInBatchAsync),
+        new("queue", "Job queue, claim in a transaction", ClaimInTransactionAsync) { UsesJobs = true },
+        new("queue-statement", "Job queue, claim in one statement", ClaimInStatementAsync) { UsesJobs = true },
+    ];
+
+    internal bool UsesLease { get; private init; }
+
+    internal bool IsOptimistic { get; private init; }
+
+    internal bool UsesJobs { get; private init; }
+
+    /// <summary>The workload that PostgreSQL runs instead, because this one only changes an option of Graft.</summary>
+    internal Workload? Base { get; private init; }
+
+    internal static Workload? Find(string name) => All.FirstOrDefault(each => each.Name == name);
+
+    private Workload WithLease() => new($"{Name}-lease", $"{Title}, lease", RunAsync) { UsesLease = true, Base = this };
+
+    private Workload Optimistic() =>
+        new($"{Name}-optimistic", $"{Title}, optimistic", RunAsync) { IsOptimistic = true, Base = this };
+
+    private static async Task InsertAsync(SqlClient client)
+    {
+        await client.ChangeAsync(new("INSERT INTO events(client, body) VALUES (@a, @b)", client.Id, Filler));
+        client.Ledger.AddInsert();
+    }
+
+    private static async Task ReadAsync(SqlClient client)
+    {
+        long id = client.Random.Next(Accounts);
+        if (await client.QueryAsync(new("SELECT branch FROM accounts WHERE id = @a", id)) != id % Branches)
+        {
+            throw new BenchmarkFailedException($"A read of account {id} returned another row.");
+        }
+    }
+
+    // Reads a row and writes it back, as an ORM does.
+    private static async Task IncrementAsync(SqlClient client, long id)
+    {
+        const string Query = "SELECT n FROM counters WHERE id = @a";
+        await client.InTransactionAsync(async () =>
+        {
+            long n = await client.QueryAsync(new(client.IsPostgres ? $"{Query} FOR UPDATE" : Query, id));
+            await client.ChangeAsync(new("UPDATE counters SET n = @a WHERE id = @b", n + 1, id));
+        });
+        client.Ledger.AddIncrement();
+    }
+
+    private static async Task TransferAsync(SqlClient client)
+    {
+        (Statement[] statements, long delta) = CreateTransfer(client.Random);
+        await client.InTransactionAsync(async () =>
+        {
+            foreach (Statement statement in statements)
+            {
+                bool isQuery = statement.Sql.StartsWith("SELECT", StringComparison.Ordinal);
+                await (isQuery ? client.QueryAsync(statement) : client.ChangeAsync(statement));
+            }
+        });
+        client.Ledger.AddTransfer(delta);
+    }
+
+    private static async Task TransferInBatchAsync(SqlClient client)
+    {
+        (Statement[] statements, long delta) = CreateTransfer(client.Random);
+        await client.RunBatchAsync(statements);
+        client.Ledger.AddTransfer(delta);
+    }
+
+    private static (Statement[] Statements, long Delta) CreateTransfer(Random random)
+    {
+        (long account, long teller, long branch) = (random.Next(Accounts), random.Next(Tellers), random.Next(Branches));
+        long delta = random.Next(-5000, 5001);
+        Statement[] statements =
+        [
+            new("UPDATE accounts SET balance = balance + @a WHERE id = @b", delta, account),
+            new("SELECT balance FROM accounts WHERE id = @a", account),
+            new("UPDATE tellers SET balance = balance + @a WHERE id = @b", delta, teller),
+            new("UPDATE branches SET balance = balance + @a WHERE id = @b", delta, branch),
+            new("INSERT INTO history VALUES (@a, @b, @c, @d, CURRENT_TIMESTAMP)", teller, branch, account, delta),
+        ];
+        return (statements, delta);
+    }
+
+    private static async Task ClaimInTransactionAsync(SqlClient client)
+    {
+        long job = 0;
+        await client.InTransactionAsync(async () =>
+        {
+            job = await client.QueryAsync(new(NextJob(client)));
+            await client.ChangeAsync(new("UPDATE jobs SET state = 1, worker = @a WHERE id = @b", client.Id, job));
+        });
+        await FinishAsync(client, job);
+    }
+
+    private static async Task ClaimInStatementAsync(SqlClient client)
+    {
+        string claim = $"UPDATE jobs SET state = 1, worker = @a WHERE id = ({NextJob(client)}) RETURNING id";
+        await FinishAsync(client, await client.QueryAsync(new(claim, client.Id)));
+    }
+
+    private static string NextJob(SqlClient client) =>
+        "SELECT id FROM jobs WHERE state = 0 ORDER BY id LIMIT 1" + (client.IsPostgres ? " FOR UPDATE SKIP LOCKED" : "");
+
+    private static Task FinishAsync(SqlClient client, long job)
+    {
+        client.Ledger.AddClaim(job);
+        return client.ChangeAsync(new("DELETE FROM jobs WHERE id = @a AND worker = @b", job, client.Id));
+    }
+}
