@@ -27,6 +27,24 @@ public sealed class MemoryHealthTests
         }
     }
 
+    [Theory]
+    [InlineData(false, 2, true)]
+    [InlineData(false, 3, false)]
+    [InlineData(true, 1, false)]
+    public void Doctor_warns_if_a_committed_statement_could_exhaust_the_memory(
+        bool replicatesEffects,
+        long gibibytes,
+        bool warns
+    )
+    {
+        var health = new MemoryHealth(new SqliteMemory(new MemoryShares(gibibytes << 30)), new Minutes());
+        NodeVitals[] vitals = [health.AddTo(new NodeVitals { Name = "n0", ReplicatesEffects = replicatesEffects })];
+
+        string doctor = SampleHealth.Doctor(SampleHealth.Facts("n0 n1 n2", vitals), MachineRules.Rules).ToString();
+
+        Assert.Equal(warns, doctor.Contains("which one write can exhaust", StringComparison.Ordinal));
+    }
+
     private sealed class Minutes : TimeProvider
     {
         public override long TimestampFrequency => 1;

@@ -3,7 +3,7 @@ using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>Adds the recent refusals of a node's memory budget to its health report. Thread-safe.</summary>
+/// <summary>Adds a node's memory budget and its recent refusals to its health report. Thread-safe.</summary>
 /// <param name="memory">The budget, or null if the node has none.</param>
 /// <param name="time">The clock.</param>
 internal sealed class MemoryHealth(SqliteMemory? memory, TimeProvider time)
@@ -31,7 +31,8 @@ internal sealed class MemoryHealth(SqliteMemory? memory, TimeProvider time)
     }
 
     internal NodeVitals AddTo(NodeVitals vitals) =>
-        Sample() is > 0 and long refusals
-            ? MachineRules.MemoryBudget.Set(MachineRules.MemoryRefusals.Set(vitals, refusals), memory?.Shares.Total)
-            : vitals;
+        MachineRules.MemoryRefusals.Set(
+            MachineRules.MemoryBudget.Set(vitals, memory?.Shares.Total),
+            Sample() is > 0 and long refusals ? refusals : null
+        );
 }

@@ -37,7 +37,8 @@ internal static class MachineRules
     internal static readonly ConditionKind Memory = new(
         "memory",
         HealthQuestion.Write,
-        "A node has failed a request for lack of memory in the last ten minutes.",
+        "A node has failed a request for lack of memory in the last ten minutes, or has less than 3 GiB under "
+            + "statement replication.",
         "[Raise `--memory`](memory.md), or send smaller requests."
     );
 
@@ -56,6 +57,9 @@ internal static class MachineRules
 
     // The default size of a log segment. With less free space, a node of any release can't extend its log.
     private const long SegmentBytes = 64 << 20;
+
+    // No budget can stop a committed statement, which may hold 2 GiB (EntryMeter.MemoryBytes) beside the node's own use.
+    private const long StatementReplicationBytesMin = 3L << 30;
 
     // Leases and sessions are affected by clock drift, not offset, but an offset shows in the timestamps stored in
     // rows.
@@ -92,6 +96,22 @@ internal static class MachineRules
                             + $"for {Words.Number(refusals)} of its requests",
                         "raise --memory, or send smaller requests:",
                         "graft help memory"
+                    )
+                    .On(member);
+            }
+
+            if (
+                vitals.ReplicatesEffects == false
+                && !facts.HasProgram
+                && MemoryBudget.Number(vitals) is < StatementReplicationBytesMin and long small
+            )
+            {
+                yield return Memory
+                    .Warning(
+                        $"{member.Name} has {Words.Bytes(small)} of memory, which one write can exhaust under "
+                            + "statement replication",
+                        $"provide {Words.Bytes(StatementReplicationBytesMin)}, or switch to effects replication:",
+                        $"graft configuration set replication=effects --dry-run{facts.CommandSuffix}"
                     )
                     .On(member);
             }
