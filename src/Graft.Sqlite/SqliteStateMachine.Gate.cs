@@ -3,6 +3,8 @@ namespace Graft.Sqlite;
 /// <summary><content>Checks commands before they are appended to the log.</content></summary>
 public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 {
+    private static TimeSpan MemoryRetryAfter => TimeSpan.FromMilliseconds(250);
+
     bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.PeekKind(command) is SqlCommandKind.Agree or SqlCommandKind.Switch or SqlCommandKind.TimeZone;
 
@@ -10,6 +12,14 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
     ReadOnlyMemory<byte> ICommandGate.Admit(ReadOnlyMemory<byte> command)
     {
         ThrowIfTooCostly(command);
+
+        // Commands from other nodes and native clients have passed no check of this node's heap yet. The command, its
+        // effects and its log entry each hold a copy.
+        if (command.Length > HeapLimit.SmallBytesMax && HeapLimit.OfProcess?.HasRoomFor(2L * command.Length) == false)
+        {
+            throw new OverloadedException(MemoryErrors.Command, MemoryRetryAfter);
+        }
+
         return command;
     }
 

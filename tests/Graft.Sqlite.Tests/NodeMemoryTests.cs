@@ -1,3 +1,5 @@
+using Graft.Tests.Support;
+
 namespace Graft.Sqlite.Tests;
 
 public sealed class NodeMemoryTests
@@ -200,7 +202,7 @@ public sealed class NodeMemoryTests
     [Fact]
     public void The_heap_limit_collects_garbage_before_it_refuses_and_counts_unallocated_buffers()
     {
-        var limit = new HeapLimit(1000, static collects => collects ? 300 : 900);
+        var limit = new HeapLimit(1000, static collects => collects ? 300 : 900, new VirtualTime());
 
         using (limit.Reserve(300))
         {
@@ -209,6 +211,35 @@ public sealed class NodeMemoryTests
 
         limit.Reserve(300).Dispose();
         Assert.Equal(1, limit.Refusals);
+    }
+
+    [Fact]
+    public void The_heap_limit_refuses_new_requests_before_those_in_progress()
+    {
+        var limit = new HeapLimit(1000, static _ => 600, new VirtualTime());
+
+        Assert.False(limit.HasRoomFor(90, isNewWork: true));
+        Assert.True(limit.HasRoomFor(90));
+    }
+
+    [Fact]
+    public void Refused_requests_that_are_retried_rarely_cause_a_collection()
+    {
+        int collections = 0;
+        var limit = new HeapLimit(1000, Measure, new VirtualTime { MovesPerLook = 1 });
+
+        for (int i = 0; i < 90; i++)
+        {
+            Assert.False(limit.HasRoomFor(1, isNewWork: true));
+        }
+
+        Assert.Equal(10, collections);
+
+        long Measure(bool collects)
+        {
+            collections += collects ? 1 : 0;
+            return 900;
+        }
     }
 
     private async Task<SqlAnswer> WithFreeAsync(long free, Func<Task<SqlAnswer>> run)

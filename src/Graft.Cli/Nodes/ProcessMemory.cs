@@ -36,7 +36,7 @@ internal static class ProcessMemory
             GC.RefreshMemoryLimit();
         }
 
-        HeapLimit.OfProcess = new HeapLimit(heap, Measure);
+        HeapLimit.OfProcess = new HeapLimit(heap, Measure, TimeProvider.System);
         return budget;
     }
 

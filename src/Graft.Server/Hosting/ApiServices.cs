@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -12,6 +13,7 @@ internal sealed class ApiServices : IAsyncDisposable
     private readonly ServerOptions _options;
     private readonly MemoryBudget _bodies;
     private readonly MemoryBudget _responses;
+    private readonly RequestPacer _pacer;
     private readonly GcTrigger? _gcTrigger;
     private readonly WriteQueue _queue;
     private readonly TransactionMeter _transactions;
@@ -34,6 +36,7 @@ internal sealed class ApiServices : IAsyncDisposable
         (_options, Cluster, Database, Logins) = (options, cluster, database, logins);
         _bodies = new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax);
         _responses = new MemoryBudget(options.RequestsBytesMax);
+        _pacer = new RequestPacer(MemoryShares.Of(options.MemoryBytes).Copies, TimeProvider.System);
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         Metrics = new MetricsPage(cluster.Node.Id, parts.WebMeters);
         _transactions = new TransactionMeter(cluster.Node.Id, database);
@@ -103,7 +106,7 @@ internal sealed class ApiServices : IAsyncDisposable
 
     /// <summary>Creates the context of a request, which draws on the shared memory budgets.</summary>
     internal RequestContext BeginRequest(HttpContext context, QueryParameters parameters, bool isWithinCall = false) =>
-        new(context, parameters, _options, _bodies, _responses, _gcTrigger) { IsWithinCall = isWithinCall };
+        new(context, parameters, _options, _bodies, _responses, _pacer, _gcTrigger) { IsWithinCall = isWithinCall };
 
     public async ValueTask DisposeAsync()
     {

@@ -145,7 +145,7 @@ internal sealed class HranaSocket(
                 );
             }
 
-            body.EnsureRoomToParse();
+            await lease.WaitForTurnAsync(exchange.Pacer, body.WrittenCount, _aborted.Token);
             if (await DispatchAsync(_reader.ReadMessage(body.WrittenMemory, lease), lease))
             {
                 lease = null;

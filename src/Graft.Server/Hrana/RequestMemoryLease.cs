@@ -10,6 +10,7 @@ internal sealed class RequestMemoryLease(MemoryBudget bodies, string owner) : ID
 
     private long _held;
     private int _values;
+    private IDisposable? _turn;
 
     /// <summary>Reserves the given number of bytes.</summary>
     /// <exception cref="RequestRefusedException">The budget is exhausted. The client should retry.</exception>
@@ -22,6 +23,11 @@ internal sealed class RequestMemoryLease(MemoryBudget bodies, string owner) : ID
 
         _held += bytes;
     }
+
+    /// <summary>Waits until the complete request may be parsed.</summary>
+    /// <inheritdoc cref="RequestPacer.WaitAsync" path="/exception"/>
+    internal async ValueTask WaitForTurnAsync(RequestPacer pacer, int bodyBytes, CancellationToken cancellation) =>
+        _turn = await pacer.WaitAsync(owner, bodyBytes, cancellation);
 
     /// <summary>Accounts for a parsed value, statement or condition.</summary>
     /// <inheritdoc cref="Take" path="/exception"/>
@@ -36,6 +42,7 @@ internal sealed class RequestMemoryLease(MemoryBudget bodies, string owner) : ID
     /// <summary>Releases all reserved memory.</summary>
     public void Dispose()
     {
+        _turn?.Dispose();
         bodies.Release(owner, _held);
         _held = 0;
     }

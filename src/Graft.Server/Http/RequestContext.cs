@@ -12,6 +12,7 @@ internal sealed class RequestContext(
     ServerOptions options,
     MemoryBudget bodies,
     MemoryBudget responses,
+    RequestPacer pacer,
     GcTrigger? spent
 ) : IDisposable
 {
@@ -23,6 +24,7 @@ internal sealed class RequestContext(
     private readonly long _began = TimeProvider.System.GetTimestamp();
     private long _bodyBytes;
     private long _responseBytes;
+    private IDisposable? _turn;
     private string? _share;
     private ClientConnection? _connection;
     private bool _isAdmitted;
@@ -35,6 +37,8 @@ internal sealed class RequestContext(
     internal HttpResponse Response => context.Response;
 
     internal QueryParameters Parameters => parameters;
+
+    internal RequestPacer Pacer => pacer;
 
     /// <summary>The authenticated user.</summary>
     internal Caller Caller { get; private set; } = Caller.Anybody;
@@ -223,7 +227,7 @@ internal sealed class RequestContext(
 
             if (read.IsCompleted)
             {
-                body.EnsureRoomToParse();
+                _turn ??= await pacer.WaitAsync(Share, body.WrittenCount, Aborted);
                 return body.WrittenMemory;
             }
         }
@@ -403,6 +407,7 @@ internal sealed class RequestContext(
     /// <summary>Releases the memory reserved for the body and the response.</summary>
     public void Dispose()
     {
+        _turn?.Dispose();
         if (_bodyBytes > 0)
         {
             bodies.Release(Share, _bodyBytes);

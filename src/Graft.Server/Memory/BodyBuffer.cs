@@ -6,19 +6,43 @@ namespace Graft.Server;
 /// <param name="expectedBytes">The declared length, if there is one. Memory is allocated only as data arrives.</param>
 internal sealed class BodyBuffer(long? expectedBytes)
 {
+    // Buffers up to this size are never refused, so that small requests continue on a full heap.
+    private const int SmallBytesMax = 16 << 10;
+
     private byte[] _bytes = [];
 
     internal int WrittenCount { get; private set; }
 
     internal ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, WrittenCount);
 
-    /// <summary>Reserves memory for a request that has had no effect yet.</summary>
-    /// <exception cref="RequestRefusedException">The node has no room.</exception>
-    internal static HeapLimit.Reservation Reserve(long bytes)
+    /// <summary>Checks that the parsed values and the encoded command will fit beside a complete body.</summary>
+    /// <exception cref="RequestRefusedException">The node has no room. The request has had no effect.</exception>
+    internal static void EnsureRoomToParse(int bodyBytes) => Reserve(2L * bodyBytes, isNewWork: false).Dispose();
+
+    /// <summary>Returns space for at least the given number of bytes.</summary>
+    /// <inheritdoc cref="EnsureRoomToParse" path="/exception"/>
+    internal Memory<byte> GetMemory(int count)
+    {
+        if (count > _bytes.Length - WrittenCount)
+        {
+            long doubled = Math.Min(2L * _bytes.Length, Math.Min(expectedBytes ?? long.MaxValue, Array.MaxLength));
+            int length = Math.Max(WrittenCount + count, (int)doubled);
+            using (length > SmallBytesMax ? Reserve(length, isNewWork: true) : default)
+            {
+                Array.Resize(ref _bytes, length);
+            }
+        }
+
+        return _bytes.AsMemory(WrittenCount);
+    }
+
+    internal void Advance(int count) => WrittenCount += count;
+
+    private static HeapLimit.Reservation Reserve(long bytes, bool isNewWork)
     {
         try
         {
-            return HeapLimit.ForRequest(bytes);
+            return HeapLimit.OfProcess?.Reserve(bytes, isNewWork) ?? default;
         }
         catch (InsufficientMemoryException)
         {
@@ -28,27 +52,4 @@ internal sealed class BodyBuffer(long? expectedBytes)
             );
         }
     }
-
-    /// <summary>Returns space for at least the given number of bytes.</summary>
-    /// <inheritdoc cref="Reserve" path="/exception"/>
-    internal Memory<byte> GetMemory(int count)
-    {
-        if (count > _bytes.Length - WrittenCount)
-        {
-            long doubled = Math.Min(2L * _bytes.Length, Math.Min(expectedBytes ?? long.MaxValue, Array.MaxLength));
-            int length = Math.Max(WrittenCount + count, (int)doubled);
-            using (Reserve(length))
-            {
-                Array.Resize(ref _bytes, length);
-            }
-        }
-
-        return _bytes.AsMemory(WrittenCount);
-    }
-
-    /// <summary>Checks that the parsed values and the encoded command will fit beside the complete body.</summary>
-    /// <inheritdoc cref="Reserve" path="/exception"/>
-    internal void EnsureRoomToParse() => Reserve(2L * WrittenCount).Dispose();
-
-    internal void Advance(int count) => WrittenCount += count;
 }

@@ -9,12 +9,17 @@ namespace Graft.Sqlite;
 /// <remarks>The heap is measured, so a buffer needs a reservation only until it has been allocated.</remarks>
 /// <param name="heapBytes">The size at which the runtime itself fails allocations.</param>
 /// <param name="measure">Returns the heap's size, after a garbage collection if the argument is true.</param>
-internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure)
+/// <param name="time">The clock.</param>
+internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimeProvider time)
 {
     /// <summary>Buffers up to this size are never refused.</summary>
-    internal const int SmallBytesMax = 1 << 20;
+    internal const int SmallBytesMax = 64 << 10;
+
+    // After a collection that ended in a refusal, new work causes no other for this multiple of its duration.
+    private const int CollectionPauseFactor = 9;
 
     private readonly Lock _gate = new();
+    private long _collectsAt = long.MinValue;
     private long _reserved;
     private long _refusals;
 
@@ -46,21 +51,54 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure)
     }
 
     /// <summary>Reserves memory that the caller is about to allocate.</summary>
+    /// <param name="bytes">The amount.</param>
+    /// <param name="isNewWork">
+    /// Whether the memory is for a request that is still arriving. Those leave room for the requests in progress, whose
+    /// completion frees memory.
+    /// </param>
     /// <exception cref="InsufficientMemoryException">The heap has no room, even after a collection.</exception>
-    internal Reservation Reserve(long bytes)
+    internal Reservation Reserve(long bytes, bool isNewWork = false)
     {
         lock (_gate)
         {
-            // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
-            long wanted = Interlocked.Read(ref _reserved) + bytes;
-            if (measure(false) + wanted > heapBytes / 100 * 75 && measure(true) + wanted > heapBytes / 100 * 70)
+            if (!HasRoomFor(bytes, isNewWork))
             {
-                Interlocked.Increment(ref _refusals);
                 throw new InsufficientMemoryException($"The node's memory budget has no room for {bytes} more bytes.");
             }
 
             Interlocked.Add(ref _reserved, bytes);
             return new Reservation(this, bytes);
+        }
+    }
+
+    /// <summary>Returns whether <see cref="Reserve"/> would succeed now, and counts a refusal if not.</summary>
+    internal bool HasRoomFor(long bytes, bool isNewWork = false)
+    {
+        lock (_gate)
+        {
+            // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
+            long liveMax = heapBytes / 100 * (isNewWork ? 60 : 70);
+            long wanted = Interlocked.Read(ref _reserved) + bytes;
+            if (measure(false) + wanted <= liveMax + (heapBytes / 20))
+            {
+                return true;
+            }
+
+            // Clients that keep retrying must not take the CPU time that the requests in progress need to finish.
+            long began = time.GetTimestamp();
+            if (!isNewWork || began >= _collectsAt)
+            {
+                if (measure(true) + wanted <= liveMax)
+                {
+                    return true;
+                }
+
+                long ended = time.GetTimestamp();
+                _collectsAt = ended + (CollectionPauseFactor * (ended - began));
+            }
+
+            Interlocked.Increment(ref _refusals);
+            return false;
         }
     }
 

@@ -11,6 +11,8 @@ internal static class MemoryErrors
         "checking the database needs more memory than is available; drop generated columns and indexes that compute "
         + $"large values, {Advice}";
 
+    internal const string Command = $"The write needs more memory than is available on the leader; {Advice}.";
+
     internal const string Backup = $"the backup needs more memory than is available; {Advice}";
 
     internal const string Undo =

@@ -24,6 +24,9 @@ internal readonly record struct MemoryShares(long Total)
     /// <summary>Each of HTTP request bodies, HTTP responses, and the statements of open transactions.</summary>
     internal long Requests => Math.Max(LargestRequestBytes, Part(8, mebibytesMax: 256));
 
+    /// <summary>The copies that HTTP requests are about to make of their bodies.</summary>
+    internal long Copies => Heap / 5;
+
     /// <summary>Each of the received Raft messages and the native protocol's calls.</summary>
     internal long Messages => Part(16, mebibytesMax: 256);
 

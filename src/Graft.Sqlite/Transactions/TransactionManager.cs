@@ -202,7 +202,10 @@ internal sealed class TransactionManager(
     internal SqlFailure? ReserveCallMemory(long bytes, ref long reserved, (string User, string Address)? asker)
     {
         string? reason = _memory.Add(bytes - reserved, asker);
+        bool hasGrown = bytes / HeapLimit.SmallBytesMax > reserved / HeapLimit.SmallBytesMax;
         reserved = bytes;
+
+        // The commit needs another copy of the calls.
         return bytes > SqlParts.CommandBytesMax
                 ? new SqlFailure(
                     SqlFailure.OfRequest,
@@ -210,6 +213,7 @@ internal sealed class TransactionManager(
                     "the transaction exceeds the maximum request size; commit more often"
                 )
             : reason is not null ? new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, reason)
+            : hasGrown && HeapLimit.OfProcess?.HasRoomFor(bytes) == false ? MemoryErrors.Transaction
             : null;
     }
 

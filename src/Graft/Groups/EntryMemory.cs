@@ -14,6 +14,8 @@ internal sealed class EntryMemory(long bytesMax, Action relieve)
 
     private long _bytes;
 
+    internal long BytesMax => bytesMax;
+
     internal long Bytes => Interlocked.Read(ref _bytes);
 
     /// <summary>Whether the shared limit is exceeded.</summary>

@@ -139,7 +139,10 @@ internal sealed class LeaderExecutor(
         {
             int partBytesMax = EffectsAppender.PartBytesMax(settings);
             OpenedExecutor opened = await applier.OpenExecutorAsync(partBytesMax);
-            var runner = new ExecutorRunner(opened.Executor, opened.Last, partBytesMax, crashes, counters, Report);
+            var runner = new ExecutorRunner(opened.Executor, opened.Last, partBytesMax, crashes, counters, Report)
+            {
+                HeldBytesLimit = Math.Min(ExecutorRunner.HeldBytesMax, services.Memory.BytesMax),
+            };
             inbox.Post(_ => OnOpened(runner), runner.Stop);
             await runner.DisposeWhenStoppedAsync();
         }

@@ -8,7 +8,7 @@ namespace Graft;
 /// </remarks>
 internal sealed class ExecutorRunner
 {
-    /// <summary>Execution pauses while the executions that are not applied yet hold this many bytes.</summary>
+    /// <summary>The largest <see cref="HeldBytesLimit"/>.</summary>
     internal const long HeldBytesMax = 64 << 20;
 
     private const int PartsReadAhead = 4;
@@ -48,6 +48,9 @@ internal sealed class ExecutorRunner
         (_executor, Last, _partBytesMax) = (executor, last, partBytesMax);
         (_crashes, _counters, _report, _work) = (crashes, counters, report, Work);
     }
+
+    /// <summary>Execution pauses while the executions that are not applied yet hold this many bytes.</summary>
+    internal required long HeldBytesLimit { get; init; }
 
     /// <summary>The last execution in the executor's view of the state.</summary>
     internal ExecutionId Last { get; set; }
@@ -92,7 +95,7 @@ internal sealed class ExecutorRunner
         !_stopped.Task.IsCompleted
         && (
             _transfer is null
-                ? !_isEnded && (_jobs.Count > 0 || _check is not null) && _heldBytes < HeldBytesMax
+                ? !_isEnded && (_jobs.Count > 0 || _check is not null) && _heldBytes < HeldBytesLimit
                 : _parts.Count < PartsReadAhead && _transfer.State == JobState.Executed
         );
 

@@ -117,7 +117,7 @@ public sealed class WebhookTests
         {
             if (++attempts < 3)
             {
-                new HeapLimit(0, static _ => 0).Reserve(1).Dispose();
+                new HeapLimit(0, static _ => 0, TimeProvider.System).Reserve(1).Dispose();
             }
 
             stop.Cancel();

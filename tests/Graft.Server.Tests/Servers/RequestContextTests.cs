@@ -18,6 +18,7 @@ public sealed class RequestContextTests
             new ServerOptions(),
             new MemoryBudget(1000),
             answers,
+            new RequestPacer(1000, TimeProvider.System),
             spent: null
         );
         Assert.True(exchange.TryReserveResponse(100));
