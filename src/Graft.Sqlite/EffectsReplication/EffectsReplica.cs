@@ -64,7 +64,7 @@ internal sealed class EffectsReplica : IReplica
 
     public bool HasReplacement => _writer.HasReplacement;
 
-    public long DatabaseBytes => _store.Sizes.FileBytes;
+    public long DatabaseBytes => _store.FileBytes;
 
     public long JournalBytes => _store.Sizes.JournalBytes;
 
