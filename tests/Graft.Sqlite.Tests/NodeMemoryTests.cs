@@ -218,7 +218,7 @@ public sealed class NodeMemoryTests
     {
         var limit = new HeapLimit(1000, static _ => 600, new VirtualTime());
 
-        Assert.False(limit.HasRoomFor(90, isNewWork: true));
+        Assert.False(limit.HasRoomFor(90, RequestStage.Arriving));
         Assert.True(limit.HasRoomFor(90));
     }
 
@@ -230,7 +230,7 @@ public sealed class NodeMemoryTests
 
         for (int i = 0; i < 90; i++)
         {
-            Assert.False(limit.HasRoomFor(1, isNewWork: true));
+            Assert.False(limit.HasRoomFor(1, RequestStage.Arriving));
         }
 
         Assert.Equal(10, collections);

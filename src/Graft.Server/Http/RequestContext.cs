@@ -227,7 +227,8 @@ internal sealed class RequestContext(
 
             if (read.IsCompleted)
             {
-                _turn ??= await pacer.WaitAsync(Share, body.WrittenCount, Aborted);
+                // The enclosing call already has a turn for the same data.
+                _turn ??= IsWithinCall ? null : await pacer.WaitAsync(Share, body.WrittenCount, Aborted);
                 return body.WrittenMemory;
             }
         }

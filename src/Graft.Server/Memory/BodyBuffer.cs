@@ -17,7 +17,7 @@ internal sealed class BodyBuffer(long? expectedBytes)
 
     /// <summary>Checks that the parsed values and the encoded command will fit beside a complete body.</summary>
     /// <exception cref="RequestRefusedException">The node has no room. The request has had no effect.</exception>
-    internal static void EnsureRoomToParse(int bodyBytes) => Reserve(2L * bodyBytes, isNewWork: false).Dispose();
+    internal static void EnsureRoomToParse(int bodyBytes) => Reserve(2L * bodyBytes, RequestStage.Starting).Dispose();
 
     /// <summary>Returns space for at least the given number of bytes.</summary>
     /// <inheritdoc cref="EnsureRoomToParse" path="/exception"/>
@@ -27,7 +27,7 @@ internal sealed class BodyBuffer(long? expectedBytes)
         {
             long doubled = Math.Min(2L * _bytes.Length, Math.Min(expectedBytes ?? long.MaxValue, Array.MaxLength));
             int length = Math.Max(WrittenCount + count, (int)doubled);
-            using (length > SmallBytesMax ? Reserve(length, isNewWork: true) : default)
+            using (length > SmallBytesMax ? Reserve(length, RequestStage.Arriving) : default)
             {
                 Array.Resize(ref _bytes, length);
             }
@@ -38,11 +38,11 @@ internal sealed class BodyBuffer(long? expectedBytes)
 
     internal void Advance(int count) => WrittenCount += count;
 
-    private static HeapLimit.Reservation Reserve(long bytes, bool isNewWork)
+    private static HeapLimit.Reservation Reserve(long bytes, RequestStage stage)
     {
         try
         {
-            return HeapLimit.OfProcess?.Reserve(bytes, isNewWork) ?? default;
+            return HeapLimit.OfProcess?.Reserve(bytes, stage) ?? default;
         }
         catch (InsufficientMemoryException)
         {

@@ -15,7 +15,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
     /// <summary>Buffers up to this size are never refused.</summary>
     internal const int SmallBytesMax = 64 << 10;
 
-    // After a collection that ended in a refusal, new work causes no other for this multiple of its duration.
+    // After a collection that ended in a refusal, new requests cause no other for this multiple of its duration.
     private const int CollectionPauseFactor = 9;
 
     private readonly Lock _gate = new();
@@ -52,16 +52,13 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
 
     /// <summary>Reserves memory that the caller is about to allocate.</summary>
     /// <param name="bytes">The amount.</param>
-    /// <param name="isNewWork">
-    /// Whether the memory is for a request that is still arriving. Those leave room for the requests in progress, whose
-    /// completion frees memory.
-    /// </param>
+    /// <param name="stage">How far the request has come.</param>
     /// <exception cref="InsufficientMemoryException">The heap has no room, even after a collection.</exception>
-    internal Reservation Reserve(long bytes, bool isNewWork = false)
+    internal Reservation Reserve(long bytes, RequestStage stage = RequestStage.Running)
     {
         lock (_gate)
         {
-            if (!HasRoomFor(bytes, isNewWork))
+            if (!HasRoomFor(bytes, stage))
             {
                 throw new InsufficientMemoryException($"The node's memory budget has no room for {bytes} more bytes.");
             }
@@ -72,12 +69,12 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
     }
 
     /// <summary>Returns whether <see cref="Reserve"/> would succeed now, and counts a refusal if not.</summary>
-    internal bool HasRoomFor(long bytes, bool isNewWork = false)
+    internal bool HasRoomFor(long bytes, RequestStage stage = RequestStage.Running)
     {
         lock (_gate)
         {
             // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
-            long liveMax = heapBytes / 100 * (isNewWork ? 60 : 70);
+            long liveMax = heapBytes / 100 * (stage == RequestStage.Arriving ? 60 : 70);
             long wanted = Interlocked.Read(ref _reserved) + bytes;
             if (measure(false) + wanted <= liveMax + (heapBytes / 20))
             {
@@ -86,7 +83,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
 
             // Clients that keep retrying must not take the CPU time that the requests in progress need to finish.
             long began = time.GetTimestamp();
-            if (!isNewWork || began >= _collectsAt)
+            if (stage == RequestStage.Running || began >= _collectsAt)
             {
                 if (measure(true) + wanted <= liveMax)
                 {
