@@ -33,11 +33,11 @@ internal readonly record struct AnswerPart(bool HasMore, bool IsCut, NodeId Node
     /// <summary>Encodes the part's header and data.</summary>
     internal byte[] Encode()
     {
-        using var writer = new SqlByteWriter();
+        using var writer = new SqlByteWriter(1 + (2 * sizeof(long)) + Bytes.Length);
         writer.Write((byte)((HasMore ? MoreFlag : 0) | (IsCut ? CutFlag : 0)));
         writer.WriteInt64(unchecked((long)Node.Value));
         writer.WriteInt64(unchecked((long)Id));
         Bytes.Span.CopyTo(writer.Take(Bytes.Length));
-        return writer.Written.ToArray();
+        return writer.TakeArray();
     }
 }
