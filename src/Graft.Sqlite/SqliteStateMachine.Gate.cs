@@ -15,7 +15,10 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 
         // Commands from other nodes and native clients have passed no check of this node's heap yet. The command, its
         // effects and its log entry each hold a copy.
-        if (command.Length > HeapLimit.SmallBytesMax && HeapLimit.OfProcess?.HasRoomFor(2L * command.Length, RequestStage.Starting) == false)
+        if (
+            command.Length > HeapLimit.SmallBytesMax
+            && HeapLimit.OfProcess?.HasRoomFor(2L * command.Length, RequestStage.Starting) == false
+        )
         {
             throw new OverloadedException(MemoryErrors.Command, MemoryRetryAfter);
         }

@@ -34,7 +34,9 @@ public sealed class MemoryPressureTests : IAsyncDisposable
             Enumerable.Range(0, clients).Select(id => TryExecuteAsync($"INSERT INTO t VALUES ({id}, ?)", blob))
         );
 
-        Assert.All(failures.OfType<string>(), static each => Assert.DoesNotContain("OutOfMemory", each, StringComparison.Ordinal));
+        Assert.All(failures.OfType<string>(), static each =>
+            Assert.DoesNotContain("OutOfMemory", each, StringComparison.Ordinal)
+        );
         Assert.DoesNotContain("OutOfMemory", Nodes.Said, StringComparison.Ordinal);
         await _cluster.WriteAsync(0, "INSERT INTO t VALUES (-1, zeroblob(1000))");
         int[] acknowledged = [.. Enumerable.Range(0, clients).Where(id => failures[id] is null)];

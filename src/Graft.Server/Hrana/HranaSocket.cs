@@ -58,7 +58,11 @@ internal sealed class HranaSocket(
             catch (Exception violation) when (violation is HranaException or RequestRefusedException)
             {
                 // A message that found no memory is no reason to cancel the requests of other streams.
-                await (violation is RequestRefusedException { Status: 503 } ? _outstanding.DrainAsync() : Task.CompletedTask);
+                await (
+                    violation is RequestRefusedException { Status: 503 }
+                        ? _outstanding.DrainAsync()
+                        : Task.CompletedTask
+                );
                 await CloseAsync(WebSocketCloseStatus.PolicyViolation, violation.Message);
             }
             catch (OverloadedException unavailable)

@@ -60,7 +60,7 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         {
             // A retry must return the connection's temporary rows, which may be the only copy of deleted data.
             RetainsResult =
-                result.Length > EffectsEncoder.ResultBytesMax
+                result.Length > EffectsEncoder.SmallResultBytesMax
                 && SqlAnswerCodec.Decode(result).Connection?.Temporary is not null,
             Parts = hasParts ? this : null,
             HeldBytes = overlay.OpenBytes,

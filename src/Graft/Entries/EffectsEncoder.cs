@@ -17,6 +17,9 @@ internal readonly struct EffectsEncoder
     /// </summary>
     internal const int ResultBytesMax = 256 << 10;
 
+    /// <summary>The same size while the sessions have no memory for more results.</summary>
+    internal const int SmallResultBytesMax = 4 << 10;
+
     private readonly EffectsHeader _header;
     private readonly ReadOnlyMemory<byte> _effects;
     private readonly ReadOnlyMemory<byte> _result;
@@ -32,6 +35,7 @@ internal readonly struct EffectsEncoder
     /// <param name="command">The executed command.</param>
     /// <param name="isNumbered">Whether the write has a session.</param>
     /// <param name="payloadBytesMax">The maximum size of an entry's payload.</param>
+    /// <param name="resultBytesMax">The size of the largest result that the entry carries.</param>
     internal EffectsEncoder(
         ExecutionId id,
         ExecutionId @base,
@@ -40,10 +44,11 @@ internal readonly struct EffectsEncoder
         in Execution execution,
         ReadOnlyMemory<byte> command,
         bool isNumbered,
-        int payloadBytesMax
+        int payloadBytesMax,
+        int resultBytesMax = ResultBytesMax
     )
     {
-        bool isWhole = execution.Result.Length <= ResultBytesMax || execution.RetainsResult;
+        bool isWhole = execution.Result.Length <= resultBytesMax || execution.RetainsResult;
         _effects = execution.Effects;
         _result = isWhole ? execution.Result : execution.BriefResult;
         _command = execution.OmitsCommand ? default : command;

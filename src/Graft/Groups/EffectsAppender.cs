@@ -16,7 +16,8 @@ internal sealed class EffectsAppender(
     BatchWindow window,
     AppendedWrites appended,
     InFlightNumbers numbers,
-    ExecutionCounters counters
+    ExecutionCounters counters,
+    Func<bool> areSessionsFull
 )
 {
     // The limits of one proposal, small enough that a turn stays short.
@@ -78,6 +79,8 @@ internal sealed class EffectsAppender(
     /// <returns>False if the execution depends on its index, and the entry would get another index.</returns>
     internal bool TryAdd(QueuedWrite queued, ExecutionJob job)
     {
+        // Every node keeps a session's results in memory, and can't refuse them once they are in the log.
+        bool isNumbered = queued.Number != default;
         var effects = new EffectsEncoder(
             job.Id,
             job.Base,
@@ -85,8 +88,9 @@ internal sealed class EffectsAppender(
             job.PartsAppended,
             job.Execution,
             job.Command,
-            isNumbered: queued.Number != default,
-            CommandBytesMax + EntryOverhead
+            isNumbered,
+            CommandBytesMax + EntryOverhead,
+            isNumbered && areSessionsFull() ? EffectsEncoder.SmallResultBytesMax : EffectsEncoder.ResultBytesMax
         );
         if (job.NeedsIndex && job.At.Index != core.Log.Last.Index + (ulong)(_sizes.Count + effects.Count))
         {

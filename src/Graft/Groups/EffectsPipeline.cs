@@ -78,7 +78,8 @@ internal sealed class EffectsPipeline
             _window,
             _appended,
             numbers,
-            _counters
+            _counters,
+            () => path.Applier.State.Sessions.AnswerBytes >= path.Services.Memory.BytesMax
         );
         _dispatcher = new WriteDispatcher(
             group,

@@ -72,6 +72,9 @@ internal sealed class SessionTable
 
     internal int Count => _sessions.Count;
 
+    /// <summary>The total size of the cached responses. Thread-safe.</summary>
+    internal long AnswerBytes => Interlocked.Read(ref _answerBytes);
+
     /// <summary>Opens a session.</summary>
     /// <param name="index">The index of the entry that opens the session. Becomes the session ID.</param>
     /// <param name="clock">The session clock in that entry.</param>

@@ -176,6 +176,29 @@ public sealed class OrderTests
             await cluster.AssertStateAsync($"result {size}");
         });
 
+    [Fact]
+    public void Sessions_keep_no_more_large_results_than_the_memory_allows() =>
+        ToyCluster.Play(
+            async cluster =>
+            {
+                const string Command = "result 200000";
+                WriteOptions first = await cluster.OpenSessionAsync();
+                WriteOptions last = first with { Sequence = 8 };
+                for (ulong sequence = 1; sequence <= last.Sequence; sequence++)
+                {
+                    Assert.Equal(
+                        200_000,
+                        (await cluster.WriteAsync(Command, first with { Sequence = sequence })).Length
+                    );
+                }
+
+                Assert.Equal(200_000, (await cluster.WriteAsync(Command, first)).Length);
+                await Assert.ThrowsAnyAsync<GraftException>(() => cluster.WriteAsync(Command, last));
+                Assert.Equal(8, cluster["a"].Executed.Count);
+            },
+            prepare: static nodes => nodes.Configure += static (_, options) => options.EntryMemoryMax = 1 << 20
+        );
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -20,14 +20,17 @@ internal sealed class DelayProxy : IDisposable
         var listener = new TcpListener(IPAddress.Loopback, 0);
         _sockets.Enqueue(listener);
         listener.Start();
-        Start(() =>
-        {
-            while (true)
+        Start(
+            () =>
             {
-                Socket client = listener.AcceptSocket();
-                Start(() => Connect(client, port), whenDone: static () => { });
-            }
-        }, whenDone: listener.Dispose);
+                while (true)
+                {
+                    Socket client = listener.AcceptSocket();
+                    Start(() => Connect(client, port), whenDone: static () => { });
+                }
+            },
+            whenDone: listener.Dispose
+        );
         return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 

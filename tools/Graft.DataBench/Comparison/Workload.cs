@@ -139,7 +139,8 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
     }
 
     private static string NextJob(SqlClient client) =>
-        "SELECT id FROM jobs WHERE state = 0 ORDER BY id LIMIT 1" + (client.IsPostgres ? " FOR UPDATE SKIP LOCKED" : "");
+        "SELECT id FROM jobs WHERE state = 0 ORDER BY id LIMIT 1"
+        + (client.IsPostgres ? " FOR UPDATE SKIP LOCKED" : "");
 
     private static Task FinishAsync(SqlClient client, long job)
     {
