@@ -32,7 +32,7 @@ internal sealed class Session(ulong id, long lifetime)
     /// The cached responses for sequence numbers at or above the floor. Fenced numbers are included, without a
     /// response.
     /// </summary>
-    internal SortedDictionary<ulong, SessionAnswer> Answers { get; } = [];
+    internal SessionAnswers Answers { get; } = new();
 
     internal long AnswerBytes { get; set; }
 }

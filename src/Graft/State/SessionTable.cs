@@ -139,9 +139,14 @@ internal sealed class SessionTable
             return true;
         }
 
-        _byExpiry.Remove((session.Expires, session.Id));
-        session.LastUsed = Clock;
-        _byExpiry.Add((session.Expires, session.Id));
+        // The entries of a batch usually have the same clock value.
+        if (session.LastUsed != Clock)
+        {
+            _byExpiry.Remove((session.Expires, session.Id));
+            session.LastUsed = Clock;
+            _byExpiry.Add((session.Expires, session.Id));
+        }
+
         Rows?.MarkChanged(new StateKey(StateRowKind.Session, session.Id));
         Forget(session, envelope.AnsweredBelow);
         return true;
@@ -182,7 +187,7 @@ internal sealed class SessionTable
             return SessionVerdict.Fenced;
         }
 
-        session.Answers.Add(
+        session.Answers.TryAdd(
             envelope.Sequence,
             new SessionAnswer(
                 index,
@@ -194,7 +199,7 @@ internal sealed class SessionTable
         if (session.Answers.Count > AnswersMax)
         {
             // The client has more writes in flight than the limit, so a retry of the oldest gets no cached response.
-            Forget(session, FirstOf(session.Answers).Key + 1);
+            Forget(session, session.Answers.Items[0].Sequence + 1);
         }
 
         return envelope.Form == WriteForm.Fence ? SessionVerdict.Fenced : SessionVerdict.Apply;
@@ -241,11 +246,8 @@ internal sealed class SessionTable
         {
             isTooLarge ??= answer.Length > AnswerMax;
             answer = isTooLarge.Value ? default : answer;
-            session.Answers[sequence] = cached with
-            {
-                Answer = answer,
-                Fate = isTooLarge.Value ? CachedResponseState.TooLarge : cached.Fate,
-            };
+            CachedResponseState fate = isTooLarge.Value ? CachedResponseState.TooLarge : cached.Fate;
+            session.Answers.Replace(sequence, cached with { Answer = answer, Fate = fate });
             Rows?.MarkChanged(new StateKey(StateRowKind.Answer, id, sequence));
             session.AnswerBytes += answer.Length - cached.Answer.Length;
             _answerBytes += answer.Length - cached.Answer.Length;
@@ -262,10 +264,10 @@ internal sealed class SessionTable
         long bytes = 0;
         IEnumerable<(ulong, ulong, int)> large =
             from session in _sessions.Values
-            from each in session.Answers
-            where each.Value.Answer.Length > AnswerMax
-            orderby each.Value.Index.Value descending
-            select (session.Id, each.Key, each.Value.Answer.Length);
+            from each in session.Answers.Items.ToArray()
+            where each.Answer.Answer.Length > AnswerMax
+            orderby each.Answer.Index.Value descending
+            select (session.Id, each.Sequence, each.Answer.Answer.Length);
         foreach ((ulong id, ulong sequence, int length) in large.ToArray())
         {
             bytes += length;
@@ -293,7 +295,7 @@ internal sealed class SessionTable
             Session session = _sessions[id];
             while (session.AnswerBytes > 0 && _answerBytes > AnswerBytesMax)
             {
-                Forget(session, FirstOf(session.Answers).Key + 1);
+                Forget(session, session.Answers.Items[0].Sequence + 1);
             }
         }
     }
@@ -327,7 +329,7 @@ internal sealed class SessionTable
             BinaryPrimitives.WriteInt64LittleEndian(into[24..], session.Lifetime);
             BinaryPrimitives.WriteInt32LittleEndian(into[32..], session.Answers.Count);
             into = into[SessionHead..];
-            foreach ((ulong sequence, SessionAnswer answer) in session.Answers)
+            foreach ((ulong sequence, SessionAnswer answer) in session.Answers.Items)
             {
                 BinaryPrimitives.WriteUInt64LittleEndian(into, sequence);
                 BinaryPrimitives.WriteUInt64LittleEndian(into[8..], answer.Index.Value);
@@ -430,7 +432,7 @@ internal sealed class SessionTable
         foreach (Session session in _sessions.Values)
         {
             rows.MarkChanged(new StateKey(StateRowKind.Session, session.Id));
-            foreach (ulong sequence in session.Answers.Keys)
+            foreach ((ulong sequence, _) in session.Answers.Items)
             {
                 rows.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, sequence));
             }
@@ -562,7 +564,7 @@ internal sealed class SessionTable
             _answerBytes -= session.AnswerBytes;
             OrderOf(session).Remove((session.Expires, session.Id));
             Rows?.MarkChanged(new StateKey(StateRowKind.Session, id));
-            foreach (ulong sequence in session.Answers.Keys)
+            foreach ((ulong sequence, _) in session.Answers.Items)
             {
                 Rows?.MarkChanged(new StateKey(StateRowKind.Answer, id, sequence));
             }
@@ -578,19 +580,12 @@ internal sealed class SessionTable
 
         session.Floor = below;
         Rows?.MarkChanged(new StateKey(StateRowKind.Session, session.Id));
-        while (session.Answers.Count > 0 && FirstOf(session.Answers) is { } lowest && lowest.Key < below)
+        while (session.Answers.Items is [var (lowest, answer), ..] && lowest < below)
         {
-            session.Answers.Remove(lowest.Key);
-            Rows?.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, lowest.Key));
-            session.AnswerBytes -= lowest.Value.Answer.Length;
-            _answerBytes -= lowest.Value.Answer.Length;
+            session.Answers.RemoveFirst();
+            Rows?.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, lowest));
+            session.AnswerBytes -= answer.Answer.Length;
+            _answerBytes -= answer.Answer.Length;
         }
-    }
-
-    private static KeyValuePair<ulong, SessionAnswer> FirstOf(SortedDictionary<ulong, SessionAnswer> answers)
-    {
-        using SortedDictionary<ulong, SessionAnswer>.Enumerator enumerator = answers.GetEnumerator();
-        enumerator.MoveNext();
-        return enumerator.Current;
     }
 }

@@ -11,11 +11,10 @@ namespace Graft;
 internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulong Number = 0)
 {
     /// <summary>Orders keys in the same way as their encoded bytes.</summary>
-    internal static Comparer<StateKey> Order { get; } =
-        Comparer<StateKey>.Create(
-            static (left, right) =>
-                (left.Kind, left.Owner, left.Number).CompareTo((right.Kind, right.Owner, right.Number))
-        );
+    internal static int Compare(StateKey left, StateKey right) =>
+        left.Kind != right.Kind ? (int)left.Kind - (int)right.Kind
+        : left.Owner != right.Owner ? left.Owner.CompareTo(right.Owner)
+        : left.Number.CompareTo(right.Number);
 
     internal byte[] ToBytes()
     {

@@ -29,9 +29,13 @@ internal sealed class StateRows(SystemState state, MachineContext context)
     private const uint VersionWithoutExecutions = 1;
     private const int HeaderSize = 52;
 
+    // Clearing a set takes time in proportion to its capacity.
+    private const int KeptCapacityMax = 16_384;
+
     private static readonly byte[] Mark = [1];
 
-    private readonly SortedSet<StateKey> _changed = new(StateKey.Order);
+    // Each write marks several rows, so they are sorted only once per commit.
+    private readonly HashSet<StateKey> _changed = [];
 
     /// <summary>Marks a row as changed or deleted since the last commit.</summary>
     internal void MarkChanged(StateKey key) => _ = Planted.SessionsNotCommitted || _changed.Add(key);
@@ -137,12 +141,19 @@ internal sealed class StateRows(SystemState state, MachineContext context)
         {
             new(new StateKey(StateRowKind.Head).ToBytes(), Head(applied)),
         };
-        foreach (StateKey key in _changed)
+        StateKey[] keys = [.. _changed];
+        Array.Sort(keys, StateKey.Compare);
+        foreach (StateKey key in keys)
         {
             rows.Add(new StateRow(key.ToBytes(), ValueOf(key)));
         }
 
         _changed.Clear();
+        if (_changed.Capacity > KeptCapacityMax)
+        {
+            _changed.TrimExcess();
+        }
+
         return new StateCommit(applied, rows, replacesRows);
     }
 
