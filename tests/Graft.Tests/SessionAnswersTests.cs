@@ -18,7 +18,10 @@ public sealed class SessionAnswersTests
         {
             ulong sequence = (ulong)((step / 4) + random.Next(spread));
             var answer = new SessionAnswer(new LogIndex((ulong)step), default, CachedResponseState.Kept);
-            Assert.Equal(expected.TryGetValue(sequence, out SessionAnswer old), answers.TryGetValue(sequence, out SessionAnswer found));
+            Assert.Equal(
+                expected.TryGetValue(sequence, out SessionAnswer old),
+                answers.TryGetValue(sequence, out SessionAnswer found)
+            );
             Assert.Equal(old, found);
             if (random.Next(5) < 2 && expected.Count > 0)
             {
