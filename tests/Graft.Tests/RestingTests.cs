@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Tests;
 
 /// <summary>Tests quiescence of idle groups on full nodes.</summary>
@@ -39,7 +41,7 @@ public sealed class RestingTests
             await world.World.UntilAsync(
                 () =>
                     world.Nodes.Any(pair => pair.Key != old && pair.Value.Group().IsLeader)
-                    && !world.Nodes[old].Group().IsLeader,
+                    && world.Nodes[old].Group().View.Role != Role.Leader,
                 "another leads"
             );
             Assert.InRange(world.World.Time.Elapsed - cut, TimeSpan.Zero, TimeSpan.FromSeconds(3));
