@@ -150,13 +150,114 @@ public sealed class RolloutTests
             AssertMembers(world, added, voters: 4);
         });
 
+    [Theory]
+    [InlineData(MemberKind.Voter, "Peers")]
+    [InlineData(MemberKind.Witness, "Peers")]
+    [InlineData(MemberKind.Voter, "server")]
+    [InlineData(MemberKind.Voter, "name")]
+    public void Nodes_that_return_at_new_addresses_replace_their_predecessors(MemberKind third, string evidence) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world, third, hasNames: evidence == "name");
+
+            foreach (string old in Three)
+            {
+                await world.StopAsync(old);
+                string[] others = [.. world.Nodes.Keys];
+                string[] listed = [.. others, $"{old}2"];
+                UsePeers(world, evidence == "Peers" ? listed : []);
+                world.Configure += (_, options) =>
+                {
+                    options.JoinAs = old == "c" ? third : MemberKind.Voter;
+                    options.Name = evidence == "name" ? old : null;
+                    options.ServerList = evidence == "server" ? [.. listed.Select(MemoryCluster.At)] : null;
+                };
+                GraftNode node = await world.StartAsync(listed[^1], evidence == "Peers" ? [] : others);
+                await UntilReadyAsync(world);
+                AssertMembers(world, node, voters: 3);
+            }
+
+            Assert.Equal("kept", await MemoryCluster.ReadAsync(world.Nodes["a2"]));
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(50)]
+    public void A_member_that_the_list_omits_stays_if_it_responds_within_a_minute(int downSeconds) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world);
+            await world.StopAsync("c");
+            UsePeers(world, "a", "b", "d");
+
+            Task<GraftNode> adding = world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(downSeconds));
+            await world.StartAsync("c");
+            GraftNode node = await adding;
+            await UntilReadyAsync(world);
+
+            AssertMembers(world, node, voters: 4);
+        });
+
+    [Theory]
+    [InlineData("a,b,c,d")] // The list has grown.
+    [InlineData("a,b,c")] // The list is unchanged.
+    [InlineData("a")] // A seed.
+    [InlineData("a,b")] // Seeds that omit only the stopped member.
+    [InlineData("a,d")] // A list that omits a running member too.
+    [InlineData("a,c,d")] // The node is listed instead of a running member.
+    [InlineData("a,b,alias,d")] // The stopped member may be listed under another name.
+    public void A_node_that_may_be_an_additional_one_waits_for_a_stopped_member(string list) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world);
+            await world.StopAsync("c");
+            world.Configure = (_, options) => options.ServerList = [.. list.Split(',').Select(MemoryCluster.At)];
+
+            GraftNode node = await world.StartAsync("d", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(70));
+            bool wasReady = (await node.StatusAsync()).IsReady;
+            await world.StartAsync("c");
+            await UntilReadyAsync(world);
+
+            Assert.False(wasReady);
+            AssertMembers(world, node, voters: 4);
+        });
+
     [Fact]
-    public void A_peer_that_returns_at_another_address_is_ready_only_once_the_lost_member_is_removed() =>
+    public void A_node_that_has_replaced_its_predecessor_is_ready_while_another_member_is_down() =>
+        MemoryCluster.Play(async world =>
+        {
+            string[] five = [.. Three, "d", "e"];
+            UsePeers(world, five);
+            await StartAllAsync(world, five);
+            await UntilReadyAsync(world);
+            await world.StopAsync("e");
+            await WipeAsync(world, "d");
+
+            GraftNode node = await world.StartAsync("d");
+            await UntilReadyAsync(world);
+
+            Assert.Equal(5, node.Group().Members.Members.Length);
+        });
+
+    [Fact]
+    public void A_node_that_joins_a_healthy_cluster_is_ready_when_its_start_completes() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+
+            GraftNode node = await world.StartAsync("d", "a");
+
+            Assert.Null(node.StartupPending);
+        });
+
+    [Fact]
+    public void A_node_that_cannot_identify_a_lost_member_is_ready_only_once_that_member_is_removed() =>
         MemoryCluster.Play(async world =>
         {
             NodeId lost = (await StartPeersAsync(world))[2].Id;
             await world.StopAsync("c");
-            UsePeers(world, "a", "b", "d");
 
             GraftNode node = await world.StartAsync("d");
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
@@ -182,7 +283,6 @@ public sealed class RolloutTests
         {
             NodeId lost = (await StartPeersAsync(world))[2].Id;
             await world.StopAsync("c");
-            UsePeers(world, "a", "b", "d");
             await world.StartAsync("d");
             await world.World.DelayAsync(TimeSpan.FromSeconds(10));
             await world.StopAsync("d");
@@ -218,7 +318,6 @@ public sealed class RolloutTests
         {
             NodeId lost = (await StartPeersAsync(world))[2].Id;
             await world.StopAsync("c");
-            UsePeers(world, "a", "b", "d");
             world.Around = static (_, _) => throw new IOException("Crashed.");
             await Assert.ThrowsAsync<IOException>(() => world.StartAsync("d"));
             world.Around = static (_, machine) => machine;
@@ -323,11 +422,16 @@ public sealed class RolloutTests
             Assert.Equal("1:x", await MemoryCluster.WriteAsync(first, "x"));
         });
 
-    private static async Task<GraftNode[]> StartPeersAsync(MemoryCluster world, MemberKind third = MemberKind.Voter)
+    private static async Task<GraftNode[]> StartPeersAsync(
+        MemoryCluster world,
+        MemberKind third = MemberKind.Voter,
+        bool hasNames = false
+    )
     {
         UsePeers(world, Three);
         world.Others = static (_, _) => new TestMachine();
         world.Configure += (name, options) => options.JoinAs = name == "c" ? third : MemberKind.Voter;
+        world.Configure += (name, options) => options.Name = hasNames ? name : null;
         GraftNode[] nodes = await StartAllAsync(world, Three);
         await nodes[0].CreateGroupAsync(Second, default, CancellationToken.None);
         await MemoryCluster.WriteAsync(nodes[0], "kept");

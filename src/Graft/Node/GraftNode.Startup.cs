@@ -193,7 +193,7 @@ public sealed partial class GraftNode
         NodeIdentity? newIdentity = isNewNode
             ? await NodeBootstrap.RunAsync(options, seams, random, cancellation)
             : null;
-        if (isNewNode && options is { Found: false, Peers.Count: > 0 })
+        if (isNewNode && options is { Found: false, HasSeeds: true })
         {
             NewPeerMarker.Create(seams.Disk);
         }

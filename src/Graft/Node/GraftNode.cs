@@ -85,14 +85,14 @@ public sealed partial class GraftNode : IAsyncDisposable
                 files.AddAsync(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
         };
         _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
-        var replaced = new Predecessors(runtime, seams.Disk, options);
+        var replaced = new Predecessors(runtime, seams.Disk, options, _addresses);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping)
         {
             Predecessors = replaced,
         };
         Endpoint endpoint = network.Endpoint;
         var gate = new FormationGate(seams.Disk);
-        var marker = new NewPeerMarker(seams.Disk, options);
+        var marker = new NewPeerMarker(seams.Disk);
         _removals = new NodeRemovals(runtime, seams.Disk);
         (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
@@ -554,6 +554,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             ExceptionDispatchInfo.Throw(outdated);
         }
 
+        await _maintenance.Startup.CheckVotersAsync();
         _isUp = true;
         _maintenance.Begin(missing);
 

@@ -274,7 +274,7 @@ internal sealed partial class Joining(
             return (false, $"{group} has no leader, or the leader's address is unknown.");
         }
 
-        (MembershipChange? change, progress) = await PlanAsync(group, leader, address, cancellation);
+        (MembershipChange? change, progress) = await PlanAsync(group, leader, cancellation);
         if (change is null)
         {
             return (false, progress);
@@ -311,10 +311,11 @@ internal sealed partial class Joining(
     private async Task<(MembershipChange? Change, string Progress)> PlanAsync(
         GroupId group,
         NodeId leader,
-        NodeAddress address,
         CancellationToken cancellation
     )
     {
+        NodeAddress[] listed = await new PeerDiscovery(options, network).ListAsync(cancellation);
+
         // A node that is still applying its log may lack the address of a predecessor.
         if (
             await endpoint.TryDescribeAsync(leader, group, cancellation) is not { } info
@@ -326,7 +327,7 @@ internal sealed partial class Joining(
 
         try
         {
-            Predecessors.Detect(group, info, address);
+            Predecessors.Detect(group, info, listed);
             MembershipChange? change = (options.JoinAs, Predecessors.AreIn(info.Membership)) switch
             {
                 (MemberKind.Voter, false) => MembershipChange.None.Add(self),
@@ -336,7 +337,7 @@ internal sealed partial class Joining(
                     : null,
                 _ => MembershipChange.None.AddLearner(self),
             };
-            return (change, "The former member at this node's address may still be running.");
+            return (change, "The member that this node replaces may still be running.");
         }
         catch (DiskException failure)
         {

@@ -3,14 +3,14 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Marks a node with <see cref="NodeOptions.Peers"/> from before it joins until it is first ready, so that no crash
-/// lets it skip the startup steps of a new node.
+/// Marks a node from before it joins until it is first ready, so that no crash lets it skip the startup steps of a new
+/// node.
 /// </summary>
-internal sealed class NewPeerMarker(IDisk disk, NodeOptions options)
+internal sealed class NewPeerMarker(IDisk disk)
 {
     private const string File = "new-peer";
 
-    private volatile bool _exists = options.Peers.Count > 0 && disk.FileExists(File);
+    private volatile bool _exists = disk.FileExists(File);
 
     internal bool Exists => _exists;
 

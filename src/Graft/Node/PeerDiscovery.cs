@@ -31,6 +31,12 @@ internal sealed class PeerDiscovery(NodeOptions options, INetwork network)
         return ([.. addresses.Distinct()], string.Join(' ', errors));
     }
 
+    /// <summary>Returns the current addresses of the nodes that the options list in any way.</summary>
+    internal async Task<NodeAddress[]> ListAsync(CancellationToken cancellation) =>
+        options.Peers.Count > 0
+            ? (await ResolveAsync(cancellation)).Addresses
+            : options.ServerList ?? [.. options.Join];
+
     /// <summary>Returns the current addresses of the peers other than this node.</summary>
     internal async Task<NodeAddress[]> FindOthersAsync(CancellationToken cancellation)
     {

@@ -6,14 +6,14 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>
-/// Tracks the members that had this node's address before the node started with an empty disk, and chooses the
-/// membership changes that replace them (docs/internals/node.md, R12). Thread-safe.
+/// Tracks the members whose place this node takes after starting with an empty disk, and chooses the membership changes
+/// that replace them (docs/internals/node.md, R12). Thread-safe.
 /// </summary>
 /// <remarks>
 /// The IDs are stored until the replacement is complete. A restarted node can't look them up again, because it may have
 /// been given the former address of a member that is only restarting.
 /// </remarks>
-internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions options)
+internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions options, NodeAddresses addresses)
 {
     private const string File = "predecessors";
 
@@ -22,7 +22,7 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
     private const int SilenceMin = 2;
     private const int OverlapMin = 10;
 
-    // How long a member that may only be moving to another address has to return.
+    // How long a member that may only be restarting at another address has to return.
     private static readonly TimeSpan MoveTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -37,33 +37,27 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
 
     private NodeId Self => runtime.Identity.Node;
 
-    /// <summary>Records the members at this node's address, in a group that the node is about to join.</summary>
+    /// <summary>Records this node's predecessors in a group that the node is about to join.</summary>
+    /// <param name="group">The group.</param>
+    /// <param name="info">The group, as its leader describes it.</param>
+    /// <param name="listed">The addresses that this node's options list.</param>
     /// <exception cref="DiskException">The IDs could not be stored.</exception>
-    internal void Detect(GroupId group, GroupInfo info, NodeAddress own)
+    internal void Detect(GroupId group, GroupInfo info, NodeAddress[] listed)
     {
-        // Another group may have an outdated address for a member of the cluster.
-        Membership cluster =
-            group == GraftNode.DefaultGroup ? Membership.Empty : runtime.Find(GraftNode.DefaultGroup)!.View.Membership;
-        foreach (Member member in info.Membership.Members)
+        var search = new PredecessorSearch(info, options, addresses.Own, listed);
+        Membership cluster = runtime.Find(GraftNode.DefaultGroup)!.View.Membership;
+        IEnumerable<(NodeId Node, string Reason)> found =
+            group == GraftNode.DefaultGroup
+                ? search.InDefaultGroup()
+                : search.InOtherGroup(cluster, isReplacing: IsReplacing && cluster.Contains(Self));
+        foreach ((NodeId node, string reason) in found)
         {
-            // If a disk was lost during an earlier replacement, a group may still have the predecessor's predecessor,
-            // whose address was deleted with its removal from the default group.
-            NodeId node = member.Id;
-            bool isAtOwnAddress = info.Addresses.FirstOrDefault(row => row.Node == node).Address is { } text
-                ? NodeAddress.TryParse(text, out NodeAddress address, out _) && address == own
-                : IsReplacing && cluster.Contains(Self);
-            if (
-                node != Self
-                && !cluster.Contains(node)
-                && (member.IsWitness || options.JoinAs != MemberKind.Witness)
-                && isAtOwnAddress
-                && Update(node, isPredecessor: true)
-            )
+            if (node != Self && Update(node, isPredecessor: true))
             {
                 runtime.Events?.Noted(
                     group,
-                    $"This node is new, and has the address of an existing member ({node}). It replaces that member, "
-                        + "unless the member responds."
+                    $"This node is new, and {reason} an existing member ({node}). It replaces that member, unless the "
+                        + "member responds."
                 );
             }
         }
@@ -144,7 +138,8 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
             : view.IsUp(member) && runtime.Clock.Now - _startedAt > options.ElectionTimeout * OverlapMin;
 
     // Addresses are reused, so this node may be an additional one that was given the address of a restarting member.
-    // That is likely if their names differ, or if the cluster lacks a listed node even with this one.
+    // That is likely if their names differ, or if the cluster lacks a listed node even with this one. A member with
+    // another address may be restarting in any case.
     private bool MayBeMoving(MembersView view, MemberView member)
     {
         int running = 1 + view.Members.Count(each => each.Node != Self && view.IsUp(each));
@@ -152,8 +147,11 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
             options.Name is { } name && member.Name.Length > 0 && member.Name != DefaultName.Of(member.Node)
                 ? member.Name != name
                 : running < ListedNodes.CountOf(options);
+        bool isElsewhere = NodeAddress.TryParse(member.Address, out NodeAddress at, out _) && at != addresses.Own;
         bool mayBeMoving =
-            isOtherNode && member.SilentFor < MoveTimeout && runtime.Clock.Now - _startedAt < MoveTimeout;
+            (isOtherNode || isElsewhere)
+            && member.SilentFor < MoveTimeout
+            && runtime.Clock.Now - _startedAt < MoveTimeout;
         if (mayBeMoving && !Interlocked.Exchange(ref _hasReportedWait, true))
         {
             runtime.Events?.Noted(

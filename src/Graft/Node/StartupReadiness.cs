@@ -49,6 +49,19 @@ internal sealed class StartupReadiness(
     internal bool NeedsGroupList =>
         _witnessed is null && Default is { IsWitness: true } && (options.Peers.Count > 0 || predecessors.IsReplacing);
 
+    /// <summary>Whether this node is waiting for a voter of the default group to respond.</summary>
+    internal bool HasSilentVoter
+    {
+        get
+        {
+            bool isWaiting = runtime.Find(GraftNode.DefaultGroup) is { } first && DescribeVoterCheck(first) is not null;
+            lock (_gate)
+            {
+                return isWaiting && _silentVoters.GetValueOrDefault(GraftNode.DefaultGroup) is not null;
+            }
+        }
+    }
+
     private NodeId Self => runtime.Identity.Node;
 
     private GroupView? Default => runtime.Find(GraftNode.DefaultGroup)?.View;
@@ -78,8 +91,8 @@ internal sealed class StartupReadiness(
 
     /// <summary>Returns why this node must wait for the group's voters to respond, or null if it needn't.</summary>
     /// <remarks>
-    /// A new node that finds a surplus member may have returned at another address, where it can't identify its
-    /// predecessor. That member may also have been removed from only some of the groups.
+    /// An additional voter may have returned at another address, without being able to identify its predecessor. That
+    /// member may also have been removed from only some of the groups, or have survived an earlier replacement.
     /// </remarks>
     internal string? DescribeVoterCheck(GroupActor group)
     {
@@ -88,7 +101,8 @@ internal sealed class StartupReadiness(
             !newPeer.Exists
             || !members.IsVoter(Self)
             || (
-                members.Members.Length <= options.ExpectedPeers
+                predecessors.IsReplacing
+                && members.Members.Length <= options.ListedCount
                 && Array.TrueForAll(members.IncomingVoters.ToArray(), Default!.Membership.Contains)
             )
         )
@@ -101,9 +115,9 @@ internal sealed class StartupReadiness(
             return !_silentVoters.TryGetValue(group.Id, out MemberView? silent)
                     ? $"The node is checking that all voters of {group.Id} respond."
                 : silent is null ? null
-                : $"{group.Id} has members besides the {options.ExpectedPeers} peers, and {silent.Node} at "
-                    + $"{silent.Address} has not responded since this node joined. Start that member, or remove it if "
-                    + $"it is lost: graft member remove {silent.Node}";
+                : $"This node may be a replacement for {silent.Node} at {silent.Address}, a voter of {group.Id} that "
+                    + "has not responded since this node joined. Start that member, or remove it if it is lost: "
+                    + $"graft member remove {silent.Node}";
         }
     }
 
@@ -178,7 +192,7 @@ internal sealed class StartupReadiness(
         return view.Removed is not null ? null
             : members.Find(Self) is not { } own ? $"The node has not joined {id} yet."
             : !formation.Admits(members) ? formation.Explain(id)
-            : predecessors.IsPendingIn(members) ? $"The node is replacing the former member at its address in {id}."
+            : predecessors.IsPendingIn(members) ? $"The node is replacing a former member in {id}."
             : own.Role == MemberRole.Joining || (mustVote && !own.IsVoter) ? $"The node is not a voter of {id} yet."
             : !HasCaughtUp(group) || members.IsJoint || view.Applied < view.MembershipIndex
                 ? $"The node has not caught up in {id} since it started."

@@ -105,6 +105,15 @@ internal sealed class StartupSteps(
         }
     }
 
+    /// <summary>Checks the voters once, so that a node that has joined a healthy cluster is ready at once.</summary>
+    internal async Task CheckVotersAsync()
+    {
+        foreach (GroupActor[] batch in runtime.AllGroups().Where(NeedsVoterCheck).Chunk(ConcurrentGroupsMax))
+        {
+            await ContextTasks.WhenAllAsync(batch.Select(QueryLeaderAsync));
+        }
+    }
+
     private void RecordLearners(Membership members)
     {
         foreach (Member member in members.Members)
@@ -203,7 +212,7 @@ internal sealed class StartupSteps(
             if (await endpoint.TryDescribeAsync(member.Id, id, stopping) is { Membership.Members.IsEmpty: false } info)
             {
                 return predecessors.AreIn(info.Membership) || info.Membership.Contains(self) ? true
-                    : !newPeer.Exists ? false
+                    : !newPeer.Exists || options.Peers.Count == 0 ? false
                     : AcceptsWitness(info.Membership.Members.ToArray(), cluster) ? true
                     : HasSettled(first.View) ? false
                     : null;
@@ -234,36 +243,50 @@ internal sealed class StartupSteps(
             return;
         }
 
-        GroupView local = group.View;
-        bool isReplacing =
-            local.Membership.Contains(runtime.Identity.Node) && predecessors.IsPendingIn(local.Membership);
-        bool needsView = Readiness.NeedsGoal(group) || Readiness.DescribeVoterCheck(group) is not null;
-        if (local is not { Leader: not null, Removed: null } || !(isReplacing || needsView))
+        Membership local = group.View.Membership;
+        bool isReplacing = local.Contains(runtime.Identity.Node) && predecessors.IsPendingIn(local);
+        bool needsView = Readiness.NeedsGoal(group) || NeedsVoterCheck(group);
+        if (
+            (isReplacing || needsView)
+            && await QueryLeaderAsync(group) is { } view
+            && isReplacing
+            && view.Membership.Contains(runtime.Identity.Node)
+            && predecessors.NextChange(id, view) is { } change
+        )
         {
-            return;
+            try
+            {
+                await handle(group)
+                    .Roster.ChangeWithoutAuditAsync(new(change, view.Index), MemberQueries.Timeout, stopping);
+            }
+            catch (GraftException)
+            {
+                // The next round starts again from the leader's view.
+            }
+        }
+    }
+
+    // A member may be down for days. Only the default group is polled meanwhile, so that the others stay quiescent.
+    private bool NeedsVoterCheck(GroupActor group) =>
+        (group.Id == GraftNode.DefaultGroup || !Readiness.HasSilentVoter)
+        && Readiness.DescribeVoterCheck(group) is not null;
+
+    private async Task<MembersView?> QueryLeaderAsync(GroupActor group)
+    {
+        if (group.View is not { Leader: not null, Removed: null })
+        {
+            return null;
         }
 
         try
         {
-            Roster roster = handle(group).Roster;
-            MembersView view = await roster.ListAsync(MemberQueries.Timeout, stopping);
-            Readiness.RecordLeaderView(id, view);
-            if (
-                isReplacing
-                && view.Membership.Contains(runtime.Identity.Node)
-                && predecessors.NextChange(id, view) is { } change
-            )
-            {
-                await roster.ChangeWithoutAuditAsync(
-                    new MembersRequest(change, view.Index),
-                    MemberQueries.Timeout,
-                    stopping
-                );
-            }
+            MembersView view = await handle(group).Roster.ListAsync(MemberQueries.Timeout, stopping);
+            Readiness.RecordLeaderView(group.Id, view);
+            return view;
         }
         catch (GraftException)
         {
-            // The next round starts again from the leader's view.
+            return null;
         }
     }
 }
