@@ -7,7 +7,8 @@ public sealed class RolloutLayerTests
 {
     [Theory]
     [InlineData(2)]
-    [InlineData(12)] // A witness lost two disks in a row, and one group kept the first of its IDs.
+    [InlineData(3)] // A node at a new address replaces a member, and then loses its disk too.
+    [InlineData(12)]
     public void A_rollout_that_watches_only_readiness_loses_no_write(ulong seed) =>
         Assert.Null(new RolloutLayer().Simulate(seed, null).Failure);
 

@@ -5,7 +5,7 @@ using Graft.Simulation.Nodes;
 
 namespace Graft.Swarm;
 
-/// <summary>Starts, kills and calls the nodes of one seed. All nodes have the same <c>Peers</c>.</summary>
+/// <summary>Starts, kills and calls the nodes of one seed. A node's <c>Peers</c> are the current machines.</summary>
 internal sealed class RolloutCluster : IDisposable
 {
     /// <summary>The group in every node's options. The groups with higher IDs are created at run time.</summary>
@@ -20,6 +20,7 @@ internal sealed class RolloutCluster : IDisposable
     internal RolloutCluster(ulong seed, Action<string>? trace)
     {
         (Random, _trace) = (new SeededRandom(seed), trace);
+        ChangesAddresses = seed % 2 == 1;
         Loop = new WorldLoop(Random.Fork()) { TurnEnded = OnTurnEnded };
         var network = new SimulatedNetworkOptions
         {
@@ -43,6 +44,9 @@ internal sealed class RolloutCluster : IDisposable
     internal int Size { get; }
 
     internal bool HasWitness { get; }
+
+    /// <summary>Whether a wiped node may return at a new address.</summary>
+    internal bool ChangesAddresses { get; }
 
     internal List<RolloutMachine> Machines { get; } = [];
 
@@ -86,7 +90,21 @@ internal sealed class RolloutCluster : IDisposable
         machine.Disk.Crash(CrashMode.Drawn);
     }
 
-    internal void Wipe(RolloutMachine machine) => machine.Disk = new SimulatedDisk(Random.Fork());
+    /// <summary>Gives a stopped node an empty disk.</summary>
+    /// <returns>The machine on which the node returns.</returns>
+    internal RolloutMachine Wipe(RolloutMachine machine)
+    {
+        if (!ChangesAddresses || Random.Chance(500))
+        {
+            machine.Disk = new SimulatedDisk(Random.Fork());
+            return machine;
+        }
+
+        Machines.Remove(machine);
+        RolloutMachine next = Add(machine.Kind);
+        Record("new addresses", $"{next.Name} for {machine.Name}");
+        return next;
+    }
 
     /// <summary>Makes a call in a node's process.</summary>
     /// <returns>The error, or null on success.</returns>
@@ -133,7 +151,11 @@ internal sealed class RolloutCluster : IDisposable
             TrailingEntries = 4,
             Logger = new MarkLogger(static _ => { }, _trace is null ? null : line => Trace($"{machine.Name} {line}")),
         };
-        Machines.ForEach(peer => options.Peers.Add(peer.Address));
+        foreach (RolloutMachine peer in Machines.Where(each => each != machine || !machine.HasOnlySeeds))
+        {
+            (machine.HasOnlySeeds ? options.Join : options.Peers).Add(peer.Address);
+        }
+
         var seams = new NodeSeams
         {
             Disk = machine.Disk,

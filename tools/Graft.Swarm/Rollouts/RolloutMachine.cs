@@ -15,6 +15,9 @@ internal sealed class RolloutMachine(string name, MemberKind kind)
 
     internal required SimulatedDisk Disk { get; set; }
 
+    /// <summary>Whether the node is started with the other machines as <c>Join</c>, instead of <c>Peers</c>.</summary>
+    internal bool HasOnlySeeds { get; set; }
+
     internal SimulatedProcess? Process { get; set; }
 
     /// <summary>The node, or null while it is starting or down.</summary>

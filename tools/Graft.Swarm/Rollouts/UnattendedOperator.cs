@@ -15,6 +15,9 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
 
     private readonly List<GroupId> _groups = [GraftNode.DefaultGroup, RolloutCluster.Configured];
     private readonly List<(GroupId Group, string Command)> _acknowledged = [];
+
+    // Nodes that lost their disk as learners. Their successors at other addresses leave them to the operator.
+    private readonly HashSet<NodeId> _abandoned = [];
     private bool _isOver;
 
     private SeededRandom Random => cluster.Random;
@@ -30,6 +33,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         for (int step = 0; step < Steps; step++)
         {
             await WaitForReadinessAsync();
+            CheckNoVoterIsLost();
             RolloutMachine machine = cluster.Draw();
             await (
                 Random.Next(0, 5) switch
@@ -57,25 +61,68 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
             await cluster.CallAsync(machine, static node => node.DisposeAsync().AsTask());
         }
 
+        (RolloutMachine old, NodeId lost) = (machine, machine.Node!.Id);
         cluster.Kill(machine);
-        if (wipes)
-        {
-            cluster.Wipe(machine);
-        }
-
+        machine = wipes ? cluster.Wipe(machine) : machine;
+        machine.HasOnlySeeds = machine != old && machine.Kind == MemberKind.Voter && Random.Chance(300);
         await cluster.DelayAsync(Random.Next(0, 1500));
         cluster.Start(machine);
-        if (wipes && Random.Chance(150))
+        if (machine.HasOnlySeeds)
+        {
+            await RemoveByHandAsync(lost, machine);
+            return;
+        }
+
+        if (wipes && Random.Chance(machine == old ? 150 : 400))
         {
             // The new disk fails too, possibly in the middle of the replacement.
-            await cluster.DelayAsync(Random.Next(0, 3000));
+            if (machine != old && Random.Chance(700))
+            {
+                await RetryAsync("a lost member is replaced", () =>
+                    Task.FromResult(ListVoters(GraftNode.DefaultGroup).Contains(lost) ? $"{lost} votes" : null)
+                );
+            }
+
+            await cluster.DelayAsync(Random.Next(0, machine == old ? 3000 : 500));
             cluster.Record("repeated wipes", machine.Name);
             cluster.Kill(machine);
-            cluster.Wipe(machine);
-            cluster.Start(machine);
+            NodeIdentity? identity = NodeRuntime.FindIdentity(machine.Disk);
+            RolloutMachine next = cluster.Wipe(machine);
+            if (next != machine)
+            {
+                _abandoned.UnionWith(identity is { } known ? [known.Node] : []);
+            }
+
+            cluster.Start(next);
         }
 
         await (Random.Chance(150) ? CreateGroupAsync() : CrashSometimesAsync());
+    }
+
+    // Nothing tells a node with only seeds which member it replaces, so it must stop the rollout.
+    private async Task RemoveByHandAsync(NodeId lost, RolloutMachine successor)
+    {
+        cluster.Record("removals by hand", $"{lost}");
+        await CrashSometimesAsync();
+        await RetryAsync("a new node becomes a voter", () =>
+            Task.FromResult(
+                successor.Node is { } node && _groups.TrueForAll(id => ListVoters(id).Contains(node.Id))
+                    ? null
+                    : successor.Name
+            )
+        );
+        await cluster.DelayAsync(Random.Next(0, 5000));
+        await cluster.CallAsync(successor, async node =>
+            Require(!(await node.StatusAsync()).IsReady, $"a successor isn't ready while {lost} is a voter")
+        );
+        await RetryAsync("a lost member can be removed", async () =>
+            await cluster.CallAsync(successor, node => node.ChangeMembersAsync(new(MembershipChange.None.Remove(lost))))
+                is { } error
+            && _groups.Exists(id => ListVoters(id).Contains(lost))
+                ? error
+                : null
+        );
+        successor.HasOnlySeeds = false;
     }
 
     private async Task ReplaceAsync(RolloutMachine old)
@@ -160,6 +207,24 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         }
     }
 
+    // The voters of the newest configuration that a running node has.
+    private NodeId[] ListVoters(GroupId id) =>
+        cluster
+            .Machines.Select(each => each.Node?.Runtime.Find(id)?.View)
+            .OfType<GroupView>()
+            .MaxBy(static view => view.MembershipIndex)
+            ?.Membership.IncomingVoters.ToArray()
+        ?? [];
+
+    private void CheckNoVoterIsLost()
+    {
+        foreach (GroupId id in _groups)
+        {
+            NodeId[] lost = [.. ListVoters(id).Except(cluster.Machines.Select(static each => each.Node!.Id))];
+            Require(lost.Length == 0, $"no voter is lost while all nodes are ready: {string.Join(", ", lost)} in {id}");
+        }
+    }
+
     private void CheckVoters()
     {
         foreach (GroupActor group in cluster.Machines.SelectMany(static each => each.Node?.Runtime.AllGroups() ?? []))
@@ -185,7 +250,8 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
             Require(lost is null, $"an acknowledged write is applied exactly once: {lost} in {id}");
             Membership members = node.Group(id).Members;
             Require(
-                members.Members.Length == expected.Length && members.IncomingVoters.SequenceEqual(expected),
+                members.Members.ToArray().Count(each => !_abandoned.Contains(each.Id)) == expected.Length
+                    && members.IncomingVoters.SequenceEqual(expected),
                 $"the ready nodes are the voters of every group: {id} has {members}"
             );
         }
