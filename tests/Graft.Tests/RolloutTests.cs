@@ -153,7 +153,6 @@ public sealed class RolloutTests
     [Theory]
     [InlineData(MemberKind.Voter, "Peers")]
     [InlineData(MemberKind.Witness, "Peers")]
-    [InlineData(MemberKind.Voter, "server")]
     [InlineData(MemberKind.Voter, "name")]
     public void Nodes_that_return_at_new_addresses_replace_their_predecessors(MemberKind third, string evidence) =>
         MemoryCluster.Play(async world =>
@@ -170,7 +169,6 @@ public sealed class RolloutTests
                 {
                     options.JoinAs = old == "c" ? third : MemberKind.Voter;
                     options.Name = evidence == "name" ? old : null;
-                    options.ServerList = evidence == "server" ? [.. listed.Select(MemoryCluster.At)] : null;
                 };
                 GraftNode node = await world.StartAsync(listed[^1], evidence == "Peers" ? [] : others);
                 await UntilReadyAsync(world);
@@ -199,22 +197,46 @@ public sealed class RolloutTests
             AssertMembers(world, node, voters: 4);
         });
 
-    [Theory]
-    [InlineData("a,b,c,d")] // The list has grown.
-    [InlineData("a,b,c")] // The list is unchanged.
-    [InlineData("a")] // A seed.
-    [InlineData("a,b")] // Seeds that omit only the stopped member.
-    [InlineData("a,d")] // A list that omits a running member too.
-    [InlineData("a,c,d")] // The node is listed instead of a running member.
-    [InlineData("a,b,alias,d")] // The stopped member may be listed under another name.
-    public void A_node_that_may_be_an_additional_one_waits_for_a_stopped_member(string list) =>
+    [Fact]
+    public void A_new_leader_gives_a_member_at_another_address_a_whole_minute() =>
         MemoryCluster.Play(async world =>
         {
             await StartPeersAsync(world);
             await world.StopAsync("c");
-            world.Configure = (_, options) => options.ServerList = [.. list.Split(',').Select(MemoryCluster.At)];
+            UsePeers(world, "a", "b", "d");
+            Task<GraftNode> adding = world.StartAsync("d");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(50));
 
-            GraftNode node = await world.StartAsync("d", "a");
+            GraftNode follower = world.Nodes[world.Nodes["a"].Group().IsLeader ? "b" : "a"];
+            await follower.Group().TransferLeadershipAsync(follower.Id, cancellation: CancellationToken.None);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            await world.StartAsync("c");
+            GraftNode node = await adding;
+            await UntilReadyAsync(world);
+
+            AssertMembers(world, node, voters: 4);
+        });
+
+    [Theory]
+    [InlineData("a,b,c,d", true)] // The list has grown.
+    [InlineData("a,b,c,d", true, "a")] // The node has the name of a running member.
+    [InlineData("a,d", true)] // A list that omits a running member too.
+    [InlineData("a,c,d", true)] // The node is listed instead of a running member.
+    [InlineData("a,b,alias,d", true)] // The stopped member may be listed under another name.
+    [InlineData("a,b,c", false)] // The seeds are unchanged.
+    [InlineData("a", false)]
+    [InlineData("a,b", false)] // Seeds that omit only the stopped member.
+    [InlineData("a,b,d", false)] // The same seeds, and the node itself.
+    public void A_node_that_may_be_an_additional_one_waits_for_a_stopped_member(string list, bool isPeers, string? name = null) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartPeersAsync(world, hasNames: name is not null);
+            await world.StopAsync("c");
+            UsePeers(world, isPeers ? list.Split(',') : []);
+            world.Configure += (at, options) => options.Name = at == "d" ? name : null;
+
+            GraftNode node = await world.StartAsync("d", isPeers ? [] : list.Split(','));
+            UsePeers(world, Three);
             await world.World.DelayAsync(TimeSpan.FromSeconds(70));
             bool wasReady = (await node.StatusAsync()).IsReady;
             await world.StartAsync("c");

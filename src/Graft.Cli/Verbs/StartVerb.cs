@@ -305,11 +305,9 @@ internal static class StartVerb
 
         bool isForced = typed.GetValue(ForceNew);
         TimeSpan? election = ReadElection(run);
-        NodeAddress own = advertised ?? listen;
         server.ConfigureNode += node =>
         {
             node.ForceNew = isForced;
-            node.ServerList = [.. run.Seeds.Addresses.Select(each => each == listen ? own : each).Distinct()];
             node.ElectionTimeout = election ?? node.ElectionTimeout;
         };
 

@@ -125,12 +125,6 @@ public sealed class NodeOptions
     /// <summary>The number of nodes in a server's peer list, including this one.</summary>
     internal int ListedServers { get; set; }
 
-    /// <summary>A server's peer list as typed. Unlike <see cref="Join"/>, it keeps the node's own address.</summary>
-    internal NodeAddress[]? ServerList { get; set; }
-
-    /// <summary>The number of nodes that the options list. This node counts only if it is listed.</summary>
-    internal int ListedCount => Peers.Count > 0 ? ExpectedPeers : ServerList?.Length ?? Join.Count;
-
     /// <summary>Whether the node has addresses at which to look for the cluster.</summary>
     internal bool HasSeeds => Join.Count > 0 || Peers.Count > 0;
 

@@ -31,11 +31,9 @@ internal sealed class PeerDiscovery(NodeOptions options, INetwork network)
         return ([.. addresses.Distinct()], string.Join(' ', errors));
     }
 
-    /// <summary>Returns the current addresses of the nodes that the options list in any way.</summary>
+    /// <summary>Returns the current addresses of all peers. Seeds don't count, because they may omit members.</summary>
     internal async Task<NodeAddress[]> ListAsync(CancellationToken cancellation) =>
-        options.Peers.Count > 0
-            ? (await ResolveAsync(cancellation)).Addresses
-            : options.ServerList ?? [.. options.Join];
+        options.Peers.Count > 0 ? (await ResolveAsync(cancellation)).Addresses : [];
 
     /// <summary>Returns the current addresses of the peers other than this node.</summary>
     internal async Task<NodeAddress[]> FindOthersAsync(CancellationToken cancellation)

@@ -10,7 +10,7 @@ namespace Graft;
 /// <param name="info">The group, as its leader describes it.</param>
 /// <param name="options">The new node's options.</param>
 /// <param name="own">The new node's address.</param>
-/// <param name="listed">The addresses that the options list.</param>
+/// <param name="listed">The addresses of <see cref="NodeOptions.Peers"/>.</param>
 internal sealed class PredecessorSearch(GroupInfo info, NodeOptions options, NodeAddress own, NodeAddress[] listed)
 {
     // Each reason completes the sentence "This node ... an existing member".
@@ -65,7 +65,7 @@ internal sealed class PredecessorSearch(GroupInfo info, NodeOptions options, Nod
         Member[] voters = Array.FindAll(_members, static each => each.IsVoter);
         return Array.FindAll(voters, HasOwnName) is [var named] ? (named, SameName)
             : Array.FindAll(voters, IsUnlisted) is [var omitted]
-            && listed.Length >= options.ListedCount
+            && listed.Length >= options.ExpectedPeers
             && Array.TrueForAll(listed, at => at == own || Array.Exists(_members, each => AddressOf(each) == at))
                 ? (omitted, ListedInstead)
             : null;

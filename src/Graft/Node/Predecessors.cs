@@ -35,12 +35,15 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
 
     internal bool IsReplacing => _nodes is not null;
 
+    /// <summary>Whether the replacement has a predecessor that hasn't turned out to be alive.</summary>
+    internal bool HasAny => _nodes is { Length: > 0 };
+
     private NodeId Self => runtime.Identity.Node;
 
     /// <summary>Records this node's predecessors in a group that the node is about to join.</summary>
     /// <param name="group">The group.</param>
     /// <param name="info">The group, as its leader describes it.</param>
-    /// <param name="listed">The addresses that this node's options list.</param>
+    /// <param name="listed">The addresses of <see cref="NodeOptions.Peers"/>.</param>
     /// <exception cref="DiskException">The IDs could not be stored.</exception>
     internal void Detect(GroupId group, GroupInfo info, NodeAddress[] listed)
     {
@@ -149,9 +152,8 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
                 : running < ListedNodes.CountOf(options);
         bool isElsewhere = NodeAddress.TryParse(member.Address, out NodeAddress at, out _) && at != addresses.Own;
         bool mayBeMoving =
-            (isOtherNode || isElsewhere)
-            && member.SilentFor < MoveTimeout
-            && runtime.Clock.Now - _startedAt < MoveTimeout;
+            member.SilentFor < MoveTimeout
+            && (isElsewhere || (isOtherNode && runtime.Clock.Now - _startedAt < MoveTimeout));
         if (mayBeMoving && !Interlocked.Exchange(ref _hasReportedWait, true))
         {
             runtime.Events?.Noted(

@@ -101,8 +101,8 @@ internal sealed class StartupReadiness(
             !newPeer.Exists
             || !members.IsVoter(Self)
             || (
-                predecessors.IsReplacing
-                && members.Members.Length <= options.ListedCount
+                predecessors.HasAny
+                && members.Members.Length <= ListedNodes.CountOf(options)
                 && Array.TrueForAll(members.IncomingVoters.ToArray(), Default!.Membership.Contains)
             )
         )
