@@ -179,6 +179,38 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [InlineData(MemberKind.Voter, "c", "c")]
+    [InlineData(MemberKind.Witness, "c", "c")]
+    [InlineData(MemberKind.Voter, "d", "d")]
+    [InlineData(MemberKind.Witness, "d", "e")]
+    public void A_node_finishes_the_replacement_that_its_predecessor_began(
+        MemberKind kind,
+        string first,
+        string second
+    ) =>
+        MemoryCluster.Play(async world =>
+        {
+            NodeId lost = (await StartPeersAsync(world, kind))[2].Id;
+            await ReplaceAsync("c", first, hostsSecond: false);
+            Assert.True(world.Nodes["a"].Group(Second).Members.Contains(lost));
+
+            GraftNode node = await ReplaceAsync(first, second, hostsSecond: true);
+
+            AssertMembers(world, node, voters: 3);
+
+            async Task<GraftNode> ReplaceAsync(string old, string name, bool hostsSecond)
+            {
+                await WipeAsync(world, old);
+                UsePeers(world, "a", "b", name);
+                world.Configure += (_, options) => options.JoinAs = kind;
+                world.Others = (_, _) => hostsSecond ? new TestMachine() : null;
+                GraftNode started = await world.StartAsync(name);
+                await UntilReadyAsync(world);
+                return started;
+            }
+        });
+
+    [Theory]
     [InlineData(0)]
     [InlineData(50)]
     public void A_member_that_the_list_omits_stays_if_it_responds_within_a_minute(int downSeconds) =>
@@ -227,7 +259,11 @@ public sealed class RolloutTests
     [InlineData("a", false)]
     [InlineData("a,b", false)] // Seeds that omit only the stopped member.
     [InlineData("a,b,d", false)] // The same seeds, and the node itself.
-    public void A_node_that_may_be_an_additional_one_waits_for_a_stopped_member(string list, bool isPeers, string? name = null) =>
+    public void A_node_that_may_be_an_additional_one_waits_for_a_stopped_member(
+        string list,
+        bool isPeers,
+        string? name = null
+    ) =>
         MemoryCluster.Play(async world =>
         {
             await StartPeersAsync(world, hasNames: name is not null);
