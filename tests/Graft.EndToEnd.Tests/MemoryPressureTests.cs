@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Graft.EndToEnd.Tests;
 
-/// <summary>Sends more concurrent data to a node than its heap can hold. Only a real process has a heap limit.</summary>
+/// <summary>Sends a node more concurrent data than its heap can hold. Only a real process has a heap limit.</summary>
 [Collection(nameof(Busy))]
 [Trait("Tier", "All")]
 public sealed class MemoryPressureTests : IAsyncDisposable

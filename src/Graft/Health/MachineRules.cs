@@ -58,7 +58,7 @@ internal static class MachineRules
     // The default size of a log segment. With less free space, a node of any release can't extend its log.
     private const long SegmentBytes = 64 << 20;
 
-    // No budget can stop a committed statement, which may hold 2 GiB (EntryMeter.MemoryBytes) beside the node's own use.
+    // No budget can stop a committed statement, which may hold 2 GiB (EntryMeter.MemoryBytes). The node needs the rest.
     private const long StatementReplicationBytesMin = 3L << 30;
 
     // Leases and sessions are affected by clock drift, not offset, but an offset shows in the timestamps stored in
