@@ -77,21 +77,18 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
-    public void A_seed_with_effects_replication_passes_and_applies_parts()
-    {
-        NodeSeedReport report = NodeWorld.Run(
+    public void A_seed_with_effects_replication_passes_and_applies_parts() =>
+        NodeScenario.AssertPasses(
             1,
-            new NodeRunSettings
-            {
-                Seconds = 5,
-                HasLosses = false,
-                ReplicatesEffects = true,
-            }
+            static () =>
+                new()
+                {
+                    Seconds = 5,
+                    HasLosses = false,
+                    ReplicatesEffects = true,
+                },
+            nameof(EffectsMark.PartsApplied)
         );
-
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks.Keys);
-    }
 
     [Fact]
     [Trait("Tier", "All")]

@@ -30,15 +30,17 @@ public sealed class OpenTransactionTests
     }
 
     [Fact]
-    public void The_write_lock_keeps_its_rules_while_leaders_change_and_crash()
-    {
-        Subject subject = SqliteSubject.Make(new OpenTransactions { UsesLock = true }, EffectsStart.AtCreation);
-
-        NodeSeedReport report = NodeWorld.Run(Eventful[0], new NodeRunSettings { Seconds = 2, Subject = subject });
-
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(ExecutionEvent.HolderCommitted), report.Marks.Keys);
-    }
+    public void The_write_lock_keeps_its_rules_while_leaders_change_and_crash() =>
+        NodeScenario.AssertPasses(
+            Eventful[0],
+            static () =>
+                new()
+                {
+                    Seconds = 2,
+                    Subject = SqliteSubject.Make(new OpenTransactions { UsesLock = true }, EffectsStart.AtCreation),
+                },
+            nameof(ExecutionEvent.HolderCommitted)
+        );
 
     [Fact]
     public void The_model_finds_an_answer_that_is_out_of_date()

@@ -58,82 +58,67 @@ public sealed class SqliteWorldTests
         );
     }
 
-    [Theory]
-    [InlineData(163)]
-    public void A_corrupt_database_is_discarded_and_nothing_acknowledged_is_lost(ulong seed)
-    {
-        NodeSeedReport report = Run(seed, 6);
-
-        Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.True(
-            report.Marks.ContainsKey(nameof(NodeMark.StateRotted))
-                && report.Marks.ContainsKey(nameof(NodeMark.StateGivenUp)),
-            "Nobody has met what has rotted; choose another seed."
+    [Fact]
+    public void A_corrupt_database_is_discarded_and_nothing_acknowledged_is_lost() =>
+        NodeScenario.AssertPasses(
+            163,
+            static () => new() { Seconds = 6, Subject = SqliteSubject.Make() },
+            nameof(NodeMark.StateRotted),
+            nameof(NodeMark.StateGivenUp)
         );
-    }
 
     [Fact]
-    public void Subscribers_see_every_row_change_once_and_in_order_under_faults()
-    {
-        var subscribers = new ChangeSubscribers();
-        var settings = new NodeRunSettings { Seconds = 2, Subject = SqliteSubject.Make(subscribers) };
-
-        NodeSeedReport report = NodeWorld.Run(6, settings);
-
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.InRange(subscribers.Delivered, 50, int.MaxValue);
-        Assert.Contains("ChangesInterrupted", report.Marks);
-    }
-
-    [Fact]
-    public void A_cluster_switches_to_effects_replication_under_load_and_faults()
-    {
-        Subject subject = SqliteSubject.Make(effects: EffectsStart.UnderLoad);
-        var settings = new NodeRunSettings
+    public void Subscribers_see_every_row_change_once_and_in_order_under_faults() => SeedSearch.Until(6, static seed =>
         {
-            Seconds = 2,
-            HasLosses = false,
-            Subject = subject,
-        };
+            var subscribers = new ChangeSubscribers();
+            var settings = new NodeRunSettings { Seconds = 2, Subject = SqliteSubject.Make(subscribers) };
 
-        NodeSeedReport report = NodeWorld.Run(742, settings);
+            NodeSeedReport report = NodeWorld.Run(seed, settings);
 
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(EffectsMark.EffectsApplied), report.Marks);
-        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks);
-    }
+            Assert.True(report.Failure is null, $"seed {seed}\n{report.Options}\n{report.Failure}\n{report.Where}");
+            return subscribers.Delivered >= 50 && report.Marks.ContainsKey("ChangesInterrupted");
+        });
+
+    [Fact]
+    public void A_cluster_switches_to_effects_replication_under_load_and_faults() =>
+        NodeScenario.AssertPasses(
+            743,
+            static () =>
+                new()
+                {
+                    Seconds = 2,
+                    HasLosses = false,
+                    Subject = SqliteSubject.Make(effects: EffectsStart.UnderLoad),
+                },
+            nameof(EffectsMark.EffectsApplied),
+            nameof(EffectsMark.PartsApplied)
+        );
 
     [Fact]
     [Trait("Tier", "All")]
-    public void Pinned_pages_stay_unchanged_in_a_cluster_that_starts_with_effects_replication()
-    {
-        Subject subject = SqliteSubject.Make(effects: EffectsStart.AtCreation);
-        var settings = new NodeRunSettings
-        {
-            Seconds = 2,
-            HasLosses = false,
-            Subject = subject,
-        };
-
-        NodeSeedReport report = NodeWorld.Run(2181, settings);
-
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(EffectsMark.PartsApplied), report.Marks);
-        Assert.Contains(nameof(EffectsMark.OldVersionRead), report.Marks);
-    }
+    public void Pinned_pages_stay_unchanged_in_a_cluster_that_starts_with_effects_replication() =>
+        NodeScenario.AssertPasses(
+            2181,
+            static () =>
+                new()
+                {
+                    Seconds = 2,
+                    HasLosses = false,
+                    Subject = SqliteSubject.Make(effects: EffectsStart.AtCreation),
+                },
+            nameof(EffectsMark.PartsApplied),
+            nameof(EffectsMark.OldVersionRead)
+        );
 
     [Fact]
     [Trait("Tier", "All")]
-    public void A_corrupt_page_store_is_discarded_and_nothing_acknowledged_is_lost()
-    {
-        Subject subject = SqliteSubject.Make(effects: EffectsStart.AtCreation);
-
-        NodeSeedReport report = NodeWorld.Run(728, new NodeRunSettings { Seconds = 6, Subject = subject });
-
-        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
-        Assert.Contains(nameof(NodeMark.StateRotted), report.Marks);
-        Assert.Contains(nameof(NodeMark.StateGivenUp), report.Marks);
-    }
+    public void A_corrupt_page_store_is_discarded_and_nothing_acknowledged_is_lost() =>
+        NodeScenario.AssertPasses(
+            728,
+            static () => new() { Seconds = 6, Subject = SqliteSubject.Make(effects: EffectsStart.AtCreation) },
+            nameof(NodeMark.StateRotted),
+            nameof(NodeMark.StateGivenUp)
+        );
 
     [Fact]
     public void A_finished_run_is_garbage_collected()

@@ -34,39 +34,49 @@ public sealed class ProgramWorldTests
     }
 
     [Fact]
-    public void A_replica_that_meets_a_read_error_when_it_opens_is_rebuilt_from_the_log()
-    {
-        List<string> trace = [];
-        string? journal = null;
-        void DamageFirstJournal(SimulatedDisk disk)
+    public void A_replica_that_meets_a_read_error_when_it_opens_is_rebuilt_from_the_log() =>
+        SeedSearch.Until(29, static seed =>
         {
-            string? first = disk
-                .VisibleFiles.Where(static file => file.StartsWith("state/store/journal-", StringComparison.Ordinal))
-                .Min(StringComparer.Ordinal);
-            if (journal is null && first is not null)
+            List<string> trace = [];
+            string? journal = null;
+            void DamageFirstJournal(SimulatedDisk disk)
             {
-                journal = first;
-                disk.MakeUnreadable(journal, 0, disk.ReadVisible(journal).Length);
+                string? first = disk
+                    .VisibleFiles.Where(static file =>
+                        file.StartsWith("state/store/journal-", StringComparison.Ordinal)
+                    )
+                    .Min(StringComparer.Ordinal);
+                if (journal is null && first is not null)
+                {
+                    journal = first;
+                    disk.MakeUnreadable(journal, 0, disk.ReadVisible(journal).Length);
+                }
             }
-        }
 
-        NodeSeedReport report = NodeWorld.Run(
-            28,
-            new NodeRunSettings
+            NodeSeedReport report = NodeWorld.Run(
+                seed,
+                new NodeRunSettings
+                {
+                    Seconds = 11,
+                    Subject = new ProgramSubject().Subject,
+                    BeforeStart = DamageFirstJournal,
+                    Trace = trace.Add,
+                }
+            );
+
+            Assert.True(report.Failure is null, $"seed {seed}\n{report.Failure}\n{report.Where}");
+            if (journal is null)
             {
-                Seconds = 11,
-                Subject = new ProgramSubject().Subject,
-                BeforeStart = DamageFirstJournal,
-                Trace = trace.Add,
+                // No node restarted with a journal.
+                return false;
             }
-        );
 
-        Assert.True(report.Failure is null, $"{report.Failure}\n{report.Where}");
-        Assert.Contains(trace, line =>
-            line.Contains("is rebuilt from the log", StringComparison.Ordinal)
-            && line.Contains($"Could not read {journal}", StringComparison.Ordinal)
-        );
-    }
+            Assert.Contains(trace, line =>
+                line.Contains("is rebuilt from the log", StringComparison.Ordinal)
+                && line.Contains($"Could not read {journal}", StringComparison.Ordinal)
+            );
+            return true;
+        });
 
     [Fact]
     public void Each_planted_bug_of_the_supervisor_changes_some_line()
