@@ -51,6 +51,38 @@ public sealed class StatementCostTests
     }
 
     [Fact]
+    public void A_read_includes_the_runs_that_another_thread_is_aggregating()
+    {
+        List<Thread> threads = [];
+        var times = new StatementTimes(new StillClock(), work =>
+        {
+            var started = new TaskCompletionSource();
+            threads.Add(
+                new Thread(() =>
+                {
+                    started.SetResult();
+                    work();
+                })
+            );
+            threads[^1].Start();
+            started.Task.Wait(TestContext.Current.CancellationToken);
+        });
+        string columns = string.Concat(Enumerable.Repeat(", 1", 1000));
+
+        for (int round = 1; round <= 20; round++)
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                times.Record(Encoding.UTF8.GetBytes($"SELECT {round}{i:00}{columns}"), times.Now, 1, isWrite: false);
+            }
+
+            Assert.Equal(round * 100, times.Read().Sum(static cost => cost.Count));
+        }
+
+        threads.ForEach(static thread => thread.Join());
+    }
+
+    [Fact]
     public void The_most_expensive_statements_are_kept()
     {
         var clock = new StillClock();

@@ -19,6 +19,10 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
     private const int ProcessThreshold = WaitingMax / 5;
 
     private readonly Lock _gate = new();
+
+    // Held while runs are in neither the list nor the statistics, so that a reader doesn't miss them. Executing threads
+    // never take this lock.
+    private readonly Lock _processing = new();
     private readonly Dictionary<(uint, int), Cost> _byText = [];
     private readonly Dictionary<string, Cost> _byShape = new(StringComparer.Ordinal);
     private readonly List<Run> _waiting = [];
@@ -66,6 +70,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
     /// <summary>Normalizes the pending texts and adds them to the statistics.</summary>
     internal void ProcessPending()
     {
+        using Lock.Scope processing = _processing.EnterScope();
         Run[] waiting;
         lock (_gate)
         {
@@ -106,6 +111,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
 
     internal void Forget()
     {
+        using Lock.Scope processing = _processing.EnterScope();
         lock (_gate)
         {
             _byShape.Clear();
