@@ -36,7 +36,7 @@ internal sealed class PredecessorSearch(GroupInfo info, NodeOptions options, Nod
             options.JoinAs != MemberKind.Learner
             && !info.IsChanging
             && !Array.Exists(here, static each => each.IsVoter)
-            && FindVoterElsewhere() is var (voter, reason)
+            && (FindElsewhere(static each => each.IsVoter) ?? FindElsewhere(IsJoiningWitness)) is var (voter, reason)
             && voter.IsWitness == IsWitness
         )
         {
@@ -60,9 +60,9 @@ internal sealed class PredecessorSearch(GroupInfo info, NodeOptions options, Nod
 
     // A list identifies a voter only if it is the list of the members with that voter's address exchanged for the
     // node's. Any other list may consist of seeds or aliases, or be an incomplete DNS response.
-    private (Member Voter, string Reason)? FindVoterElsewhere()
+    private (Member Voter, string Reason)? FindElsewhere(Predicate<Member> isCandidate)
     {
-        Member[] voters = Array.FindAll(_members, static each => each.IsVoter);
+        Member[] voters = Array.FindAll(_members, isCandidate);
         return Array.FindAll(voters, HasOwnName) is [var named] ? (named, SameName)
             : Array.FindAll(voters, IsUnlisted) is [var omitted]
             && listed.Length >= options.ExpectedPeers
@@ -70,6 +70,10 @@ internal sealed class PredecessorSearch(GroupInfo info, NodeOptions options, Nod
                 ? (omitted, ListedInstead)
             : null;
     }
+
+    // A witness removes its predecessor before it can vote. If it is lost in between, it is the only link to the voter
+    // that the other groups still have.
+    private static bool IsJoiningWitness(Member member) => member is { IsWitness: true, Role: MemberRole.Joining };
 
     private bool CanReplace(Member member) => member.IsWitness || !IsWitness;
 
