@@ -99,7 +99,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                     ? new(behind, begin, reason)
                 : _groups().Select(group => UpkeepOf(group).Trouble).FirstOrDefault(static each => each is not null)
                     is var (troubleSince, why)
-                    ? new(behind, troubleSince, why)
+                    ? new(behind, troubleSince, failure is { Why: var error } ? $"{error} {why}" : why)
                 : behind >= ArchiveHealth.GracePeriod
                     ? new(
                         behind,

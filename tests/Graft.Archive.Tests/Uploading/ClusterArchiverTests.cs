@@ -158,6 +158,25 @@ public sealed class ClusterArchiverTests : IDisposable
         });
 
     [Fact]
+    public void The_first_alarm_about_failing_uploads_names_the_error() =>
+        Play(async world =>
+        {
+            await using var cluster = new ArchivedCluster(_store, world.Time, seed: 1);
+            cluster.Write();
+            await world.DelayAsync(Seconds(12));
+            _store.Before = static (call, _) =>
+                _ = call == "put" ? throw new ArchiveException(ArchiveError.Away, "It's read-only.") : "";
+
+            cluster.Write();
+            for (int second = 0; second < 70 && cluster[0].Archiver.Health.Trouble.Length == 0; second++)
+            {
+                await world.DelayAsync(Seconds(1));
+            }
+
+            Assert.StartsWith("It's read-only.", cluster[0].Archiver.Health.Trouble, StringComparison.Ordinal);
+        });
+
+    [Fact]
     public void A_store_that_has_never_worked_raises_an_alarm_at_once() =>
         Play(async world =>
         {
