@@ -60,6 +60,17 @@ public sealed class ReportedOutcomeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_to_standard_output_is_refused()
+    {
+        await using GraftServer server = await StartAsync();
+
+        TestTerminal backup = await new TestTerminal().ExpectAsync(2, "backup", "-", "-c", $"{server.Address}");
+
+        Assert.Contains("standard output", backup.Error, StringComparison.Ordinal);
+        Assert.Empty(backup.Out);
+    }
+
+    [Fact]
     public async Task A_resolved_write_has_the_output_and_exit_code_of_the_original()
     {
         await using GraftServer server = await StartAsync();

@@ -39,6 +39,14 @@ internal static class BackupVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
+            if (run.Typed.GetValue(path) == "-")
+            {
+                throw Failure.Usage(
+                    "a backup can't be written to standard output, because it must be verified as a file",
+                    "graft backup FILE && gzip FILE"
+                );
+            }
+
             if (run.Typed.GetValue(all))
             {
                 return run.Typed.GetValue(force) || run.Typed.GetValue(database) is not null
