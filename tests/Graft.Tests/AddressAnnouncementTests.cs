@@ -28,4 +28,23 @@ public sealed class AddressAnnouncementTests
 
             Assert.Equal("elsewhere:4001", (await later.Roster.ListNowAsync()).Find(moved)?.Address);
         });
+
+    [Theory]
+    [InlineData("typo", false)]
+    [InlineData("c", true)]
+    public void No_node_can_be_restarted_while_a_member_advertises_a_wrong_address(string host, bool isRight) =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await world.StopAsync("c");
+
+            world.Configure = (_, options) => options.Advertised = MemoryCluster.At(host);
+            await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            HealthReport health = (await world.Leader.Health.SampleAsync()).Health;
+            Assert.Equal(3, health.Up);
+            Assert.Equal(!isRight, health.Fails(ConfigurationRules.Advertised));
+            Assert.Equal(!isRight, health.ForRestart(world.Nodes["b"].Id).Any(static each => each.FailsCheck));
+        });
 }

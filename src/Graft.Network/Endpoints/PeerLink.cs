@@ -28,6 +28,7 @@ public sealed class PeerLink
     private PeerSender? _sender;
     private IConnection? _connection;
     private NodeAddress? _address;
+    private NodeAddress? _dialed;
     private DateTimeOffset _since;
     private string _lastError = "";
     private Incarnation _incarnation;
@@ -94,6 +95,18 @@ public sealed class PeerLink
             lock (_gate)
             {
                 return _address;
+            }
+        }
+    }
+
+    /// <summary>The address for the next connection, if the link is connected to a different one.</summary>
+    internal NodeAddress? UntriedAddress
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _isConnected && _address != _dialed ? _address : null;
             }
         }
     }
@@ -249,7 +262,7 @@ public sealed class PeerLink
     {
         lock (_gate)
         {
-            _isPauseOver = false;
+            (_isPauseOver, _dialed) = (false, _address);
             if (_address is not null)
             {
                 var ends = new MessageEnds(_endpoint.Host.Cluster, _options.Node, Node, _options.Incarnation);

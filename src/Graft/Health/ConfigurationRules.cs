@@ -5,6 +5,16 @@ namespace Graft;
 /// <summary>Checks that addresses, webhooks and leader priorities work as configured.</summary>
 internal static class ConfigurationRules
 {
+    /// <summary>A member whose advertised address this node can't connect to, and the error.</summary>
+    internal static readonly Fact Unreachable = new("unreachable-address");
+
+    internal static readonly ConditionKind Advertised = new(
+        "advertised-address",
+        HealthQuestion.Restart,
+        "A member is connected through its former address, but can't be reached at the address that it advertises.",
+        "Correct that member's `--advertise` or the firewall, before you restart any other node."
+    );
+
     internal static readonly ConditionKind Address = new(
         "address",
         HealthQuestion.Write,
@@ -33,13 +43,25 @@ internal static class ConfigurationRules
         "Remove the reported obstacle."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Address, Webhook, WebhookHost, Priority]);
+    internal static readonly RuleSet Rules = new(Evaluate, [Address, Advertised, Webhook, WebhookHost, Priority]);
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts) =>
         OfAddresses(facts.Reports).Concat(OfWebhooks(facts)).Concat(OfPriorities(facts.Reports));
 
     private static IEnumerable<Condition> OfAddresses(List<ClusterFacts.Report> reports)
     {
+        // This concerns no single member, because the connection ends when either node restarts.
+        foreach ((MemberFacts member, NodeVitals vitals) in reports)
+        {
+            if (Unreachable.Text(vitals) is { } problem)
+            {
+                yield return Advertised.Failing(
+                    $"{member.Name} couldn't reconnect to a member after a restart",
+                    $"it can't reach {problem.TrimEnd('.')}. Correct that member's --advertise, or the firewall"
+                );
+            }
+        }
+
         foreach (
             IGrouping<string, ClusterFacts.Report> same in reports
                 .Where(static each => each.Vitals.AddressConflict.Length > 0)

@@ -28,7 +28,12 @@ internal sealed class MemberReports
     )
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
-        Vitals = async () => await Supplement!(WithDisk(WithGroups(vitals is null ? DescribeSelf() : await vitals())));
+        var addresses = new AddressChecks(runtime, network.Endpoint);
+        Vitals = async () =>
+        {
+            NodeVitals own = vitals is null ? DescribeSelf() : await vitals();
+            return await Supplement!(await addresses.AddAsync(WithDisk(WithGroups(own))));
+        };
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
 
