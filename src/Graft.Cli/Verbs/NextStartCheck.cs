@@ -1,6 +1,6 @@
 using Graft.Network;
-using Graft.Programs;
 using Graft.Server;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -9,42 +9,31 @@ namespace Graft.Cli;
 /// <param name="started">The configuration that it read.</param>
 internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactSource
 {
-    private readonly string? _application = FindApplication(started.Unchanged);
+    private readonly ApplicationFiles? _application = started.Unchanged is { } options
+        ? new(options, SystemCalls.Current)
+        : null;
 
     public NodeVitals AddFacts(NodeVitals vitals)
     {
+        if (_application?.FindProblem() is { } missing)
+        {
+            vitals = CredentialFileRules.ApplicationProblem.Set(vitals, missing);
+        }
+
         try
         {
-            if (_application is not null)
-            {
-                _ = ProgramMachine.Find(_application, staying: false, RunVerb.Name);
-            }
-
             return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithCredentials(vitals, ReadNext());
+        }
+        catch (FailureException failure) when (failure.Failure is { Code: FailureCode.Error, Facts: [var cause] })
+        {
+            // Not a mistake in the configuration, but an I/O error such as a lack of file descriptors.
+            return CredentialFileRules.ConfigurationProblem.SetUnknown(vitals, $"{failure.Failure.Message}: {cause}");
         }
         catch (Exception failure)
             when (failure is FailureException or ArgumentException or IOException or UnauthorizedAccessException)
         {
             string problem = (failure as FailureException)?.Failure.Message ?? failure.Message;
             return CredentialFileRules.ConfigurationProblem.Set(vitals, problem);
-        }
-    }
-
-    // A program that is missing at first, or that is replicated, may appear by the time that this node runs it.
-    private static string? FindApplication(ProgramOptions? options)
-    {
-        try
-        {
-            return
-                options is { Command: [var name, ..] }
-                && ProgramRoot.FindTreePath(options.Roots, ProgramMachine.Find(name, staying: false, RunVerb.Name).Path)
-                    is null
-                ? name
-                : null;
-        }
-        catch (FailureException)
-        {
-            return null;
         }
     }
 

@@ -69,10 +69,10 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
                 .Union(others, StringComparer.Ordinal),
         ];
         return directories
-            .Select(path => FindDenial(resolve(path), SystemOpen.Directory))
+            .Select(path => calls.FindDenial(resolve(path), SystemOpen.Directory))
             .Concat(
                 from file in files
-                select FindDenial(
+                select calls.FindDenial(
                     resolve(file.Path),
                     file.Use == FileUse.Snapshot ? SystemOpen.Read : SystemOpen.ReadWrite
                 )
@@ -90,11 +90,6 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
     /// <inheritdoc cref="TrackedFile.FindChange" path="/exception"/>
     internal string? FindChange(FileUse use) =>
         List(use).Select(static file => file.FindChange()).FirstOrDefault(static change => change is not null);
-
-    private string? FindDenial(string path, SystemOpen how) =>
-        calls.CheckAccess(path, how) is { Failed: true } result && calls.Classify(result.Error) == DiskError.Denied
-            ? $"Can't use {path}: {calls.Describe(result.Error)}"
-            : null;
 
     // Other errors mean that the file system has no unnamed files (open(2)), or that the directory doesn't exist yet.
     private string? FindShortage(string directory) =>

@@ -9,6 +9,7 @@ internal static class CredentialFileRules
     internal static readonly Fact SecretProblem = new("secret-problem");
     internal static readonly Fact ArchiveProblem = new("archive-settings-problem");
     internal static readonly Fact ConfigurationProblem = new("configuration-problem");
+    internal static readonly Fact ApplicationProblem = new("application-problem");
 
     // The PeerTrust with which the node would start.
     internal static readonly Fact SecretTrust = new("secret-trust");
@@ -77,6 +78,19 @@ internal static class CredentialFileRules
             if (SecretProblem.Text(vitals) is null && ConfigurationProblem.Text(vitals) is { } invalid)
             {
                 yield return Unusable(Configuration, member, "configuration", invalid);
+            }
+            else if (ConfigurationProblem.WhyUnknown(vitals) is { } error)
+            {
+                yield return Configuration
+                    .Unknown($"{member.Name} can't check whether it would start again", error)
+                    .On(member);
+            }
+
+            // A running application may not need its files again, but no other node can take over without them.
+            if (ApplicationProblem.Text(vitals) is { } missing)
+            {
+                Condition found = Unusable(Configuration, member, "application", missing);
+                yield return ProgramVerdict.StateOf(vitals) == ProgramState.Standby ? found.UnfitToLead(member) : found;
             }
         }
 

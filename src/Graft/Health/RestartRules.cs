@@ -44,7 +44,12 @@ internal static class RestartRules
                 condition.Kind.Question == HealthQuestion.Restart || condition.Kind == ApplicationRules.Files
                     ? condition.State != ConditionState.Ok
                         && condition.Kind != VersionRules.Upgrade
-                        && (node is null || condition.Node is null || condition.Node == node)
+                        && (
+                            node is null
+                            || condition.Node is null
+                            || condition.Node == node
+                            || (showsVoters && condition.DisablesMember)
+                        )
                     : condition.FailsCheck && (BlocksAll(condition.Kind) || (showsVoters && WeakensVoter(condition)))
             )
         );

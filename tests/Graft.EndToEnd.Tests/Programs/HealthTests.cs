@@ -117,8 +117,49 @@ public sealed class HealthTests : IAsyncDisposable
         await Poll.UntilAsync(() => Task.FromResult(Logged(second, error)), () => second.Said);
     }
 
+    [Fact]
+    public async Task The_restart_check_fails_if_no_standby_has_the_script_of_the_application()
+    {
+        Prerequisite.RequireLinuxX64();
+        foreach (string node in _nodes)
+        {
+            string directory = Directory.CreateDirectory(Path.Join(_root, $"m{_machines.Count}")).FullName;
+            await File.WriteAllTextAsync(Path.Join(directory, "app.sh"), "exec sleep 1d", _bound.Token);
+            string run = $"run {node} -c {string.Join(',', _nodes)} --name m{_machines.Count} --data data";
+            _machines.Add(new ProgramMachine(directory, $"{run} --database a.db -- sh app.sh".Split(' ')));
+            _machines[^1].Start();
+        }
+
+        await Poll.UntilAsync(() => CheckRestartAsync(), static check => check.Code == 0);
+        int active = Array.FindIndex(await WaitUntilUpAsync([.. _machines]), IsUp);
+
+        foreach (ProgramMachine standby in _machines.Where((_, index) => index != active))
+        {
+            File.Delete(Path.Join(standby.Directory, "app.sh"));
+        }
+
+        await Poll.UntilAsync(
+            () => CheckRestartAsync($"m{active}"),
+            check =>
+                check.Code == 8
+                && check.Out.Contains($"without m{active}, writes would stop", StringComparison.Ordinal)
+                && check.Out.Contains("'app.sh'", StringComparison.Ordinal)
+        );
+
+        Task<GraftCommand> CheckRestartAsync(params string[] node) =>
+            GraftAsync(_root, ["status", "--can-restart", .. node, "-c", _nodes[0]]);
+    }
+
     private static bool Logged(ProgramMachine machine, string text) =>
         machine.Said.Contains(text, StringComparison.Ordinal);
+
+    private static bool IsUp(string metrics) =>
+        metrics
+            .Split('\n')
+            .Any(static line =>
+                line.StartsWith("graft_program_up{", StringComparison.Ordinal)
+                && line.EndsWith(" 1", StringComparison.Ordinal)
+            );
 
     private static bool HasHandedOver(ProgramMachine machine) => Logged(machine, "Moving the application to");
 
@@ -147,12 +188,7 @@ public sealed class HealthTests : IAsyncDisposable
     private Task<string[]> WaitUntilUpAsync(params ProgramMachine[] candidates) =>
         Poll.UntilAsync(
             () => Task.WhenAll(candidates.Select(machine => GetAsync(_nodes[_machines.IndexOf(machine)], "metrics"))),
-            static all =>
-                all.SelectMany(static metrics => metrics.Split('\n'))
-                    .Any(static line =>
-                        line.StartsWith("graft_program_up{", StringComparison.Ordinal)
-                        && line.EndsWith(" 1", StringComparison.Ordinal)
-                    )
+            static all => all.Any(IsUp)
         );
 
     private async Task<string> GetAsync(string node, string path)

@@ -76,6 +76,12 @@ internal unsafe interface ISystemCalls
     /// <remarks>Doesn't open the file, because closing it would release the process's POSIX locks (fcntl(2)).</remarks>
     SystemResult CheckAccess(string path, SystemOpen how) => Exists(path);
 
+    /// <summary>Describes why the process may not open a path in that way, or returns null.</summary>
+    string? FindDenial(string path, SystemOpen how) =>
+        CheckAccess(path, how) is { Failed: true } result && Classify(result.Error) == DiskError.Denied
+            ? $"Can't use {path}: {Describe(result.Error)}"
+            : null;
+
     /// <summary>Creates and discards a file that has no name. Does nothing if the system can't.</summary>
     SystemResult CreateUnnamed(string directory) => default;
 
