@@ -78,6 +78,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     {
         _databases.Dispose();
         _processes.Dispose();
+        _tracker?.Dispose();
     }
 
     /// <summary>Sends a signal to the application, if it is running.</summary>
@@ -150,7 +151,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             Events = Readable,
             Found = 0,
         };
-        int timeout = _tracker is { HasRequests: true } ? 1 : IdleMilliseconds;
+        int timeout = Math.Min(_tracker?.PollMilliseconds ?? IdleMilliseconds, IdleMilliseconds);
         Linux.Call(SystemCall.Poll, (nint)files, 3, (nint)Math.Clamp(_nextPoll - Now, 0, timeout));
         if ((files[0].Found & Readable) != 0 && _listener.TryReceive(out Notification call))
         {
@@ -265,10 +266,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             SchedulePoll();
         }
 
-        if (_tracker is { HasRequests: true })
-        {
-            _tracker.Poll();
-        }
+        _tracker?.Poll();
     }
 
     private void SchedulePoll() => _nextPoll = Math.Min(_nextPoll, Now + PollMilliseconds);

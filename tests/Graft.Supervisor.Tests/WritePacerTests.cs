@@ -10,14 +10,14 @@ public sealed class WritePacerTests
     {
         var clock = new Clock();
         var pacer = new WritePacer(static () => 7, clock);
-        var upload = new WrittenFile();
+        var upload = new WrittenFile(default);
 
         for (int round = 0; round < 10; round++)
         {
             Assert.True(pacer.TryAdmit(1, upload, pacer.Window));
-            Assert.False(pacer.TryAdmit(1, new WrittenFile(), 1));
+            Assert.False(pacer.TryAdmit(1, new WrittenFile(default), 1));
             Assert.False(pacer.TryAdmit(2, upload, 1));
-            Assert.True(pacer.TryAdmit(2, new WrittenFile(), 1));
+            Assert.True(pacer.TryAdmit(2, new WrittenFile(default), 1));
             clock.Now += pacer.Window * clock.TimestampFrequency / bytesPerSecond;
             Assert.False(pacer.Decide(6));
             Assert.True(pacer.Decide(7));

@@ -72,7 +72,10 @@ internal sealed class FileStager(SyncContext context, ChangeTracker tracker, Ent
         bool isWritten =
             seen.Changes.WrittenAt > staged.ReadAt || _written.GetValueOrDefault(staged.Inode)?.Count > staged.Ranges;
 
-        // Ranges omit the writes of outside processes, so a close triggers a check of the other contents. Sampling
+        // The supervisor learns of an outside process's writes to mapped memory only from the close.
+        isWritten |= isClosed && staged.IsPatched;
+
+        // The supervisor can miss an outside process, so a close triggers a check of the other contents. Sampling
         // precedes the request for ranges, which therefore include every tracked write that a sample has seen.
         long known = staged.Stamp?.Size ?? 0;
         staged.WasClosed |= isClosed;

@@ -22,8 +22,8 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     /// </summary>
     internal bool TracksWrites { get; init; }
 
-    /// <summary>The number of the latest watched descriptor.</summary>
-    internal int LastWatched { get; private set; }
+    /// <summary>The latest watched or tracked descriptor, and the process that received it.</summary>
+    internal (int Process, int Descriptor) LastInstalled { get; private set; }
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
@@ -233,12 +233,13 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
             return Linux.BadDescriptor;
         }
 
-        (_issued[target], LastWatched) = (true, target);
+        _issued[target] = true;
         return Install(call, source, target);
     }
 
     private int Install(in HeldCall call, int source, int target)
     {
+        LastInstalled = (_caller.Process, target);
         int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
         return error == Linux.BadDescriptor ? ReturnAboveLimit(call, source, target) : error;
     }

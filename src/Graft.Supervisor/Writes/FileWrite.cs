@@ -66,7 +66,8 @@ internal readonly record struct FileWrite(
     /// <param name="thread">The suspended caller.</param>
     /// <param name="descriptor">The caller's descriptor of the destination.</param>
     /// <param name="part">A part of <see cref="Range"/>.</param>
-    internal unsafe bool TryWritePart(int thread, int descriptor, ByteRange part)
+    /// <param name="file">The record of the destination.</param>
+    internal unsafe bool TryWritePart(int thread, int descriptor, ByteRange part, WrittenFile file)
     {
         int target = ProcessFolder.Reopen(thread, descriptor, Linux.WriteOnly);
         int source = Source < 0 ? -1 : ProcessFolder.Reopen(thread, Source, 0);
@@ -85,12 +86,21 @@ internal readonly record struct FileWrite(
                 isWritten =
                     isRead
                     && Linux.Call(SystemCall.WriteAt, target, (nint)start, count, (nint)(part.From + done)) == count;
+                if (isWritten)
+                {
+                    file.ExpectEvent();
+                }
             }
         }
 
         ArrayPool<byte>.Shared.Return(buffer);
         Linux.Call(SystemCall.Close, source);
-        Linux.Call(SystemCall.Close, target);
+        if (target >= 0)
+        {
+            Linux.Call(SystemCall.Close, target);
+            file.Writers.OnOpen();
+        }
+
         return isWritten;
     }
 

@@ -88,7 +88,7 @@ internal sealed class MappedFiles(WrittenFiles files, RunRoots roots, NodeSocket
             && DatabasePath.Examine(path) is { Kind: FileKind.Regular } status
         )
         {
-            WrittenFile file = files.Get(status);
+            WrittenFile file = files.GetWatched(status, path);
             file.IsMapped = true;
             file.Ranges.Add(range);
             node.SendHint(HintKind.Synced, 0, _treePath.AsSpan(0, length));

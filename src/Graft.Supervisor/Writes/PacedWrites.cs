@@ -40,7 +40,7 @@ internal sealed class PacedWrites(CallListener listener, RunningCalls running, W
             }
 
             file.Ranges.Add(part);
-            splits = part.To < range.To && write.TryWritePart(call.Process, descriptor, part);
+            splits = part.To < range.To && write.TryWritePart(call.Process, descriptor, part, file);
             next = part.To;
         }
 
@@ -51,7 +51,7 @@ internal sealed class PacedWrites(CallListener listener, RunningCalls running, W
         }
         else
         {
-            running.Begin(file, write.Appends ? ByteRange.StartingAt(range.From) : range);
+            running.Begin(file, write.Appends && range.Length > 0 ? ByteRange.StartingAt(range.From) : range);
         }
 
         return true;

@@ -39,9 +39,10 @@ internal sealed class RunningCalls(ThreadStops stops)
         }
 
         Remove(_current.Thread);
-        file?.OnCallBegun();
+        int events = range.Length == 0 ? 0 : CountEventsMax((SystemCall)_current.Number);
+        file?.OnCallBegun(events);
         file?.Ranges.Add(range);
-        _calls[_current.Thread] = new Call(_current.Number, ++Begun, Environment.TickCount64, file, range, advance);
+        _calls[_current.Thread] = new(_current.Number, ++Begun, Environment.TickCount64, file, range, advance, events);
     }
 
     /// <summary>Records a write at a descriptor's position, which other running writes may share and advance.</summary>
@@ -89,6 +90,10 @@ internal sealed class RunningCalls(ThreadStops stops)
         return haveEnded;
     }
 
+    // A call causes one IN_MODIFY (vfs_write in fs/read_write.c). Older kernels report each part of a copy.
+    private static int CountEventsMax(SystemCall call) =>
+        call is SystemCall.SendFile or SystemCall.Splice or SystemCall.CopyFileRange ? int.MaxValue : 1;
+
     private void Prune(WrittenFile? file)
     {
         RemoveStopped();
@@ -107,7 +112,7 @@ internal sealed class RunningCalls(ThreadStops stops)
     private bool Remove(int thread)
     {
         bool isRemoved = _calls.Remove(thread, out Call call);
-        call.File?.OnCallEnded();
+        call.File?.OnCallEnded(call.Events);
         return isRemoved;
     }
 
@@ -125,6 +130,7 @@ internal sealed class RunningCalls(ThreadStops stops)
         long Time,
         WrittenFile? File,
         ByteRange Range,
-        long Advance
+        long Advance,
+        int Events
     );
 }

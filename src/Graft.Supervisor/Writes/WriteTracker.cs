@@ -4,7 +4,7 @@ namespace Graft.Supervisor;
 /// Follows the application's changes to ordinary files in the replicated directories, and holds its calls for pauses
 /// and back-pressure (docs/internals/file-writes.md).
 /// </summary>
-internal sealed class WriteTracker
+internal sealed class WriteTracker : IDisposable
 {
     private readonly CallListener _listener;
     private readonly HeldCalls _opener;
@@ -18,6 +18,7 @@ internal sealed class WriteTracker
     private readonly PacedWrites _writes;
     private readonly ProgramPause _pause;
     private readonly IncomingFiles _incoming;
+    private readonly FileWatches _watches = new();
     private readonly CallerPath _path = new();
     private readonly Queue<Notification> _held = [];
     private bool _hasSandbox;
@@ -33,7 +34,7 @@ internal sealed class WriteTracker
     {
         (_listener, _opener, _databases, _roots, _node) = (listener, opener, databases, roots, node);
         _running = new RunningCalls(stops);
-        _files = new WrittenFiles(_running, roots);
+        _files = new WrittenFiles(_running, roots, _watches);
         _mapped = new MappedFiles(_files, roots, node);
         _pacer = new WritePacer(() => node.SendBarrier(isForWriter: true), TimeProvider.System);
         _writes = new PacedWrites(listener, _running, _pacer);
@@ -44,11 +45,24 @@ internal sealed class WriteTracker
     /// <summary>The calls that were held, and must now be handled again.</summary>
     internal Queue<Notification> Released { get; } = [];
 
-    /// <inheritdoc cref="ProgramPause.HasRequests"/>
-    internal bool HasRequests => _pause.HasRequests;
+    /// <summary>How soon <see cref="Poll"/> must run.</summary>
+    internal int PollMilliseconds =>
+        _pause.HasRequests ? 1
+        : _watches.IsEmpty ? int.MaxValue
+        : FileWatches.PollMilliseconds;
 
-    /// <summary>Replies to the node's requests whose calls have ended.</summary>
-    internal void Poll() => _pause.Poll(_held);
+    public void Dispose() => _watches.Dispose();
+
+    /// <summary>Replies to the node's requests whose calls have ended, and reads the queued events.</summary>
+    internal void Poll()
+    {
+        if (_pause.HasRequests)
+        {
+            _pause.Poll(_held);
+        }
+
+        _watches.Poll();
+    }
 
     /// <summary>Handles a message from the node.</summary>
     internal void Handle(in MessageHeader message)
@@ -155,11 +169,22 @@ internal sealed class WriteTracker
             {
                 _files.Get(opened).IsUntracked = true;
             }
+            else if (truncates)
+            {
+                file?.ExpectEvent();
+            }
 
+            _files.Find(opened.Identity)?.Writers.OnOpen(_opener.LastInstalled);
             return true;
         }
 
         file?.AddWriter(truncates ? 0 : open.Flags, isStreamAtEnd: false);
+        if (file is { HasAppender: true })
+        {
+            _files.GetWatched(path.Status, path.Real);
+        }
+
+        file?.Writers.OnOpen((call.Process, OpenWriters.AnyDescriptor));
         _running.Begin(file);
         return false;
     }
@@ -173,14 +198,16 @@ internal sealed class WriteTracker
             _files.AddCreated(status.Identity);
         }
 
-        _files.Get(status).IsUntracked |= !TrackedDescriptors.ReportsAllWrites(_opener.LastWatched);
+        WrittenFile file = _files.Get(status);
+        file.IsUntracked |= !TrackedDescriptors.ReportsAllWrites(_opener.LastInstalled.Descriptor);
+        file.Writers.OnOpen(_opener.LastInstalled);
     }
 
     internal void OnTruncate(CallerPath path, ulong length)
     {
         if (_roots.IsReplicated(path.Real) || _files.Find(path.Status.Identity) is not null)
         {
-            Resize(_files.Get(path.Status), path.Status, length);
+            Resize(_files.GetWatched(path.Status, path.Real), path.Status, length);
         }
     }
 
@@ -256,6 +283,7 @@ internal sealed class WriteTracker
             return false;
         }
 
+        Watch(call.Process, descriptor, status, file);
         switch ((SystemCall)call.Number)
         {
             case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
@@ -306,6 +334,14 @@ internal sealed class WriteTracker
             ? _files.Get(status)
             : null;
 
+    private void Watch(int thread, int descriptor, in FileStatus status, WrittenFile file)
+    {
+        if (file.NeedsWatch(status.Length) && _path.TryResolveDescriptor(thread, descriptor, status))
+        {
+            _watches.Watch(file, _path.Real);
+        }
+    }
+
     private void Resize(WrittenFile file, in FileStatus status, ulong offset)
     {
         long from = (long)Math.Min(offset, (ulong)status.Length);
@@ -336,13 +372,20 @@ internal sealed class WriteTracker
         int target = hasTarget ? unchecked((int)call.Argument1) : -1;
         if (!hasTarget && _opener.TryDuplicateTracked(call, status.Identity))
         {
+            file.Writers.OnDuplicate(descriptor, _opener.LastInstalled);
             return true;
+        }
+
+        if (hasTarget)
+        {
+            file.Writers.OnDuplicate(descriptor, (call.Process, target));
         }
 
         if (!TrackedDescriptors.ReportsAllWrites(target))
         {
             ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
             file.AddWriter(flags, TrackedDescriptors.IsStream(target) && position >= status.Length);
+            Watch(call.Process, descriptor, status, file);
             _running.Begin(file);
         }
 

@@ -1,15 +1,44 @@
 namespace Graft.Supervisor;
 
 /// <summary>The changes to one ordinary file since the node last took its ranges.</summary>
-internal sealed class WrittenFile
+/// <param name="identity">The file.</param>
+internal sealed class WrittenFile(FileIdentity identity)
 {
+    // The node compares smaller files in full.
+    private const int UnwatchedBytesMax = 64 << 10;
+
+    // File timestamps come from a clock that advances at least 100 times per second (time(7)).
+    private const long TimestampErrorNs = 20_000_000;
+
     private int _runningCalls;
     private long _endedNs;
+
+    // How many IN_MODIFY events the run may still cause, and how many the running calls cause in total.
+    private long _expectedEvents;
+    private long _runningEvents;
 
     /// <summary>The current time, in nanoseconds since the Unix epoch.</summary>
     internal static long NowNs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
 
+    internal FileIdentity Identity => identity;
+
     internal RangeSet Ranges { get; } = new();
+
+    internal OpenWriters Writers { get; } = new(identity);
+
+    /// <summary>The number of the file's inotify watch, or 0.</summary>
+    internal int Watch { get; set; }
+
+    /// <summary>The number of the watch on the file's present directory, or 0.</summary>
+    internal int DirectoryWatch { get; set; }
+
+    internal bool IsWatched => Watch != 0;
+
+    /// <summary>Whether the file has had a write that no intercepted call explains.</summary>
+    internal bool HasUnexplainedChange { get; set; }
+
+    /// <summary>When the file was last watched or its ranges were taken, in nanoseconds since the Unix epoch.</summary>
+    internal long UsedNs { get; set; }
 
     /// <summary>The ranges of the calls that may have been running when the ranges were last taken.</summary>
     internal List<ByteRange> Unfinished { get; set; } = [];
@@ -42,9 +71,43 @@ internal sealed class WrittenFile
         IsUntracked |= length < TakenLength || (Ranges.IsEmpty && !HasAppender && Mapper == 0 && isNewer);
     }
 
-    internal void OnCallBegun() => _runningCalls++;
+    /// <summary>Returns whether the file must be watched, or watched again, before the next change.</summary>
+    internal bool NeedsWatch(long length) =>
+        DirectoryWatch == 0 && (IsWatched || HasAppender || length > UnwatchedBytesMax);
 
-    internal void OnCallEnded() => (_runningCalls, _endedNs) = (_runningCalls - 1, NowNs);
+    /// <summary>Records that events are reported from now on. Only the ctime can rule out earlier changes.</summary>
+    internal void OnWatched(long changedNs)
+    {
+        if (changedNs > TakenNs - TimestampErrorNs)
+        {
+            Ranges.Add(ByteRange.StartingAt(0));
+        }
+
+        UsedNs = NowNs;
+        Writers.Restart();
+    }
+
+    /// <summary>Records an <c>IN_MODIFY</c> event. An appender's events can't be counted.</summary>
+    internal void OnModified()
+    {
+        HasUnexplainedChange |= _expectedEvents == 0 && !HasAppender;
+        _expectedEvents = Math.Max(0, _expectedEvents - 1);
+    }
+
+    /// <summary>Records a write or a truncation that the supervisor has made itself.</summary>
+    internal void ExpectEvent() => _expectedEvents++;
+
+    /// <summary>Stops expecting events for calls that have ended. All queued events must have been reported.</summary>
+    internal void ExpireEvents() => _expectedEvents = Math.Min(_expectedEvents, _runningEvents);
+
+    internal void OnCallBegun(int events)
+    {
+        _runningCalls++;
+        (_expectedEvents, _runningEvents) = (_expectedEvents + events, _runningEvents + events);
+    }
+
+    internal void OnCallEnded(int events) =>
+        (_runningCalls, _runningEvents, _endedNs) = (_runningCalls - 1, _runningEvents - events, NowNs);
 
     /// <summary>Records a call that changes the size, or moves the data after an offset.</summary>
     internal void Resize(long offset)

@@ -8,7 +8,8 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <param name="running">The calls that may not have ended.</param>
 /// <param name="roots">The replicated directories.</param>
-internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
+/// <param name="watches">Reports the changes that other processes make to the same files.</param>
+internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWatches watches)
 {
     private const int CountMax = 1 << 15;
 
@@ -27,6 +28,19 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
     {
         WrittenFile file = Find(status.Identity) ?? Add(status.Identity, status.ChangedNs);
         file.Check(status.Length, status.ModifiedNs);
+        ReadEvents(file);
+        return file;
+    }
+
+    /// <summary>Returns the record of a file that a call is about to write, and watches a large file.</summary>
+    internal WrittenFile GetWatched(in FileStatus status, ReadOnlySpan<byte> path)
+    {
+        WrittenFile file = Get(status);
+        if (file.NeedsWatch(status.Length))
+        {
+            watches.Watch(file, path);
+        }
+
         return file;
     }
 
@@ -38,7 +52,11 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
         file.Resize(0);
     }
 
-    internal void Forget(FileIdentity file) => _files.Remove(file);
+    internal void Forget(FileIdentity identity)
+    {
+        _files.Remove(identity, out WrittenFile? file);
+        watches.Unwatch(file);
+    }
 
     /// <summary>
     /// Returns the ranges that may have changed since the last call, apart from appended data. Returns null if they
@@ -58,8 +76,18 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
         }
 
         file.Unfinished.ForEach(file.Ranges.Add);
-        ByteRange[] ranges = file.Ranges.Take();
         file.Unfinished = running.ListRanges(file);
+        ReadEvents(file);
+        isKnown &= !file.Writers.TakeUnexplainedClose() && !file.HasUnexplainedChange;
+        file.HasUnexplainedChange = false;
+
+        // Without a watch, the application's changes to the timestamps could hide those of another process.
+        if (!file.IsWatched && !file.Ranges.IsEmpty)
+        {
+            file.Ranges.Add(ByteRange.StartingAt(0));
+        }
+
+        ByteRange[] ranges = file.Ranges.Take();
         bool mayGainWriter = file.Unfinished.RemoveAll(static range => range.Length == 0) > 0;
         if (file.IsUntracked && !mayGainWriter && Stopwatch.GetTimestamp() >= _nextSearch)
         {
@@ -71,12 +99,23 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
             file.TakenLength >= 0 ? request.Length
             : file.Unfinished.Count == 0 ? 0
             : -1;
-        file.TakenNs = WrittenFile.NowNs;
+        file.TakenNs = file.UsedNs = WrittenFile.NowNs;
         return isKnown ? ranges : null;
+    }
+
+    private void ReadEvents(WrittenFile file)
+    {
+        if (file.IsWatched)
+        {
+            watches.Drain();
+        }
+
+        file.ExpireEvents();
     }
 
     private WrittenFile Add(FileIdentity identity, long changedNs)
     {
+        Forget(identity);
         if (_files.Count >= CountMax)
         {
             // The node asks only for large files, so keep those.
@@ -86,12 +125,12 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots)
             {
                 if ((each.TakenNs == _startedNs && !each.IsMapped) || ++kept > CountMax / 2)
                 {
-                    _files.Remove(key);
+                    Forget(key);
                 }
             }
         }
 
-        return _files[identity] = new WrittenFile
+        return _files[identity] = new WrittenFile(identity)
         {
             IsUntracked = _hasEvicted || changedNs >= _startedNs,
             TakenNs = _startedNs,

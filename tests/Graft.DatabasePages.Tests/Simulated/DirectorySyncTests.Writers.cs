@@ -146,6 +146,22 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
+    public async Task A_commit_waits_for_a_writer_that_the_supervisor_notices_only_at_the_close()
+    {
+        ModelInode file = await CommitTrackedAsync(20 * Small);
+        byte[] edited = [.. file.Data, 1];
+        edited[5000] = 2;
+        _files.Write(file, edited, reported: []);
+        await CommitAsync();
+
+        _files.Close(Open(file), Parent);
+        file.Written = null;
+        await CommitAsync();
+
+        Assert.Equal(edited, _log.Read(file.Path));
+    }
+
+    [Fact]
     public async Task A_large_log_that_is_closed_before_every_commit_is_rarely_compared()
     {
         ModelInode log = await CommitTrackedAsync(20 * Small);

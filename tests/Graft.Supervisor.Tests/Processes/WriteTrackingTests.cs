@@ -1,3 +1,6 @@
+using System.IO.MemoryMappedFiles;
+using Microsoft.Win32.SafeHandles;
+
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests written ranges, pauses and back-pressure for the ordinary files of a replicated directory.</summary>
@@ -54,6 +57,7 @@ public sealed class WriteTrackingTests : IDisposable
 
         // This file could still become a database, and these are the sizes that the filter skips for SQLite.
         Assert.Equal("0-", Written("n = os.open('data/new', os.O_RDWR | os.O_CREAT)", "new"));
+        Assert.Equal("0-", Written("os.ftruncate(n, 100000); os.fsync(n)", "new"));
         Assert.Equal("10-14 50-74", Written("os.pwrite(n, b'x' * 24, 50); os.pwrite(n, b'four', 10)", "new"));
     }
 
@@ -129,6 +133,65 @@ public sealed class WriteTrackingTests : IDisposable
         OverwriteFromOutside();
 
         Assert.Equal("unknown", Written("pass"));
+    }
+
+    [Theory]
+    [InlineData("pass")]
+    [InlineData("os.mkdir('data/d'); os.rename('data/old', 'data/d/old'); os.link('data/d/old', 'data/old')")]
+    public void The_applications_writes_do_not_hide_a_write_by_a_process_that_keeps_the_file_open(string prepare)
+    {
+        using SafeFileHandle other = File.OpenHandle(
+            PathOf("old"),
+            FileMode.Open,
+            FileAccess.Write,
+            FileShare.ReadWrite
+        );
+        Assert.Equal("5-6", Written("f = os.open('data/old', os.O_WRONLY); os.pwrite(f, b'x', 5)"));
+        Assert.Equal("5-6", Written($"{prepare}; os.pwrite(f, b'x', 5)"));
+
+        Run("os.pwrite(f, b'x', 5)");
+        RandomAccess.Write(other, "edit"u8, 50_000);
+
+        Assert.Equal("unknown", Written("os.pwrite(f, b'x', 6)"));
+    }
+
+    [Theory]
+    [InlineData("os.O_WRONLY", "pass")]
+    [InlineData("os.O_WRONLY | os.O_APPEND", "os.dup2(f, 9); os.close(f); f = 9")]
+    public void A_close_reveals_that_another_process_has_mapped_the_file(string flags, string prepare)
+    {
+        Run($"f = os.open('data/old', {flags}); {prepare}; os.write(f, b'x')");
+
+        using (var other = MemoryMappedFile.CreateFromFile(PathOf("old")))
+        using (MemoryMappedViewAccessor view = other.CreateViewAccessor())
+        {
+            view.Write(50_000, 1);
+        }
+
+        _node.WaitFor(() => Written("os.write(f, b'x')") == "unknown");
+    }
+
+    [Fact]
+    public void A_write_to_a_file_without_a_watch_reports_the_whole_file()
+    {
+        Written("f = os.open('data/new', os.O_WRONLY | os.O_CREAT)", "new");
+
+        string ranges = Written("os.pwrite(f, b'x', 200000)", "new");
+
+        Assert.Equal("0-", ranges);
+    }
+
+    [Fact]
+    public void The_applications_own_writes_and_closes_never_make_the_ranges_unknown()
+    {
+        Run("f = os.open('data/old', os.O_RDWR); edit = 'with open(\"data/old\", \"r+b\") as g: g.write(b\"x\")'");
+
+        Assert.Equal("0-1", Written("for n in range(300): exec(edit)"));
+        Assert.Equal("0-1", Written("subprocess.run([sys.executable, '-c', edit])"));
+        Assert.Equal("", Written("for n in range(300): open('data/old', 'r+b').close(); open('data/old').close()"));
+        Assert.Equal("9-3145737", Written("os.pwrite(f, bytes(3 << 20), 9)"));
+        Assert.Equal("", Written("os.system('for n in 1 2 3; do echo a >> data/old; /bin/echo b >> data/old; done')"));
+        Assert.Equal("", Written("os.close(f)"));
     }
 
     [Theory]
