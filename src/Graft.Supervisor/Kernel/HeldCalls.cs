@@ -78,20 +78,17 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     /// Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>. After any failure, this
     /// method returns false and leaves the call to the kernel.
     /// </summary>
-    internal bool TryOpenTracked(
-        in Notification call,
-        ReadOnlySpan<byte> path,
-        in OpenArguments open,
-        out FileStatus file
-    )
+    internal bool TryOpenTracked(in Notification call, CallerPath path, in OpenArguments open, out FileStatus file)
     {
-        path.CopyTo(_path);
-        _path[path.Length] = 0;
+        path.Real.CopyTo(_path);
+        _path[path.Real.Length] = 0;
         file = default;
+        bool mayOverwriteLarge =
+            path.Status.Length >= TrackedDescriptors.LargeBytes && (open.Flags & (Linux.Append | Linux.Truncate)) == 0;
         if (
             ProcessFolder.ReadMountNamespace(call.Process) != _mounts
             || !_caller.TryRead(call.Process)
-            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, out int target)
+            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, mayOverwriteLarge, out int target)
             || OpenAsCaller(open.Flags, open.Mode) is not (>= 0 and int source)
         )
         {
@@ -120,9 +117,10 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     internal bool TryDuplicateTracked(in Notification call, FileIdentity file)
     {
         bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
+        bool isHigh = unchecked((int)call.Argument0) >= TrackedDescriptors.SelectEnd;
         if (
             !_caller.TryRead(call.Process)
-            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, out int target)
+            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, isHigh, out int target)
             || (isControl && unchecked((uint)call.Argument2) > target)
         )
         {
@@ -207,8 +205,7 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
     private int ReturnWatched(in HeldCall call, int source, ReadOnlySpan<byte> path)
     {
-        int error = TracksWrites ? InstallWatched(call, source, call.Role == FileRole.Main) : Linux.BadDescriptor;
-        error = error == Linux.BadDescriptor ? InstallWatched(call, source, isOdd: null) : error;
+        int error = InstallWatched(call, source, TracksWrites ? call.Role == FileRole.Main : null);
         if (error != Linux.BadDescriptor)
         {
             return error;

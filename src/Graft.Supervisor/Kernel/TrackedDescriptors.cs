@@ -6,6 +6,12 @@ namespace Graft.Supervisor;
 /// </summary>
 internal static class TrackedDescriptors
 {
+    /// <summary>FD_SETSIZE: the lowest number that select(2) can't use.</summary>
+    internal const int SelectEnd = 1024;
+
+    /// <summary>From this size on, tracking a file matters more than keeping its number low.</summary>
+    internal const long LargeBytes = 16 << 20;
+
     internal static readonly (int First, int Count)[] Ranges = [(640, 128), (2560, 512), (12288, 2048), (57344, 4096)];
 
     /// <summary>Returns whether the filter intercepts every write through a descriptor.</summary>
@@ -26,8 +32,9 @@ internal static class TrackedDescriptors
     /// <summary>Finds a number that a process doesn't use, with a bounded number of probes.</summary>
     /// <param name="process">The process.</param>
     /// <param name="seed">Selects the first probe, and should differ between calls.</param>
+    /// <param name="mayExceedSelect">Whether to use the higher ranges even if the process could use select(2).</param>
     /// <param name="descriptor">Receives the number.</param>
-    internal static bool TryFindFree(int process, ulong seed, out int descriptor)
+    internal static bool TryFindFree(int process, ulong seed, bool mayExceedSelect, out int descriptor)
     {
         const int Probes = 16;
         const int Stride = 37;
@@ -43,9 +50,16 @@ internal static class TrackedDescriptors
         }
 
         // posix_spawn rejects descriptors from the soft limit up (__spawn_valid_fd in glibc).
-        ulong limit = WatchedDescriptors.ReadSoftLimit(process);
+        ulong limit = ReadSoftLimit(process);
         foreach ((int first, int count) in Ranges)
         {
+            // The kernel assigns the lowest free number (open(2)), so a process that has this one has run out of lower
+            // numbers by itself.
+            if (first >= SelectEnd && !mayExceedSelect && WatchedDescriptors.IsFree(process, SelectEnd))
+            {
+                break;
+            }
+
             bool isUsable = (ulong)(first + count) <= limit && WatchedDescriptors.IsUsable(process, first, count);
             for (int probe = 0; isUsable && probe < Probes; probe++)
             {
@@ -58,5 +72,13 @@ internal static class TrackedDescriptors
         }
 
         return false;
+    }
+
+    // A limit that can't be read can't be raised either, so the kernel enforces it.
+    private static unsafe ulong ReadSoftLimit(int process)
+    {
+        const int OpenFiles = 7;
+        ulong* limits = stackalloc ulong[2];
+        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
     }
 }

@@ -28,27 +28,22 @@ internal static class WatchedDescriptors
 
     /// <summary>Finds a watched number that a process doesn't use. Returns false if none is safe to use.</summary>
     /// <param name="process">The process.</param>
-    /// <param name="isOdd">Whether the number must be odd or even, or null for either.</param>
+    /// <param name="isOdd">Whether to prefer an odd or an even number, or null for the highest one.</param>
     /// <param name="descriptor">Receives the number.</param>
     internal static bool TryFindFree(int process, bool? isOdd, out int descriptor)
     {
-        // Parity is only an optimization. It doesn't justify a higher range above the soft limit, with which a process
-        // keeps its descriptors below FD_SETSIZE (select(2)).
+        // Parity is only an optimization. It doesn't justify a higher range, which select(2) can't use.
         foreach ((int first, int count) in Ranges)
         {
-            bool isTooHigh =
-                isOdd is not null && first > Ranges[0].First && (ulong)(first + count) > ReadSoftLimit(process);
-            if (isTooHigh || !IsUsable(process, first, count))
+            if (
+                IsUsable(process, first, count)
+                && (
+                    TryFindIn(process, (first, count), isOdd, out descriptor)
+                    || (isOdd is not null && TryFindIn(process, (first, count), !isOdd, out descriptor))
+                )
+            )
             {
-                continue;
-            }
-
-            for (descriptor = first + count - 1; descriptor >= first; descriptor--)
-            {
-                if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor))
-                {
-                    return true;
-                }
+                return true;
             }
         }
 
@@ -65,15 +60,6 @@ internal static class WatchedDescriptors
     internal static bool IsUsable(int process, int first, int count) =>
         IsFree(process, first - count) && IsFree(process, first - 1);
 
-    /// <summary>Returns a process's soft limit for open files.</summary>
-    /// <remarks>A limit that can't be read can't be raised either, so the kernel enforces it.</remarks>
-    internal static unsafe ulong ReadSoftLimit(int process)
-    {
-        const int OpenFiles = 7;
-        ulong* limits = stackalloc ulong[2];
-        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
-    }
-
     /// <summary>Returns whether a process can write to a file through a descriptor that isn't watched.</summary>
     internal static bool HasUnwatchedWriter(int process, FileIdentity file) =>
         CountWriters(process, file, isWatched: false) > 0;
@@ -86,6 +72,19 @@ internal static class WatchedDescriptors
 
     /// <summary>Returns whether any process of the run can write to a file through an unwatched descriptor.</summary>
     internal static bool HasUnwatchedWriterInRun(FileIdentity file) => CountWritersInRun(file, isWatched: false) > 0;
+
+    private static bool TryFindIn(int process, (int First, int Count) range, bool? isOdd, out int descriptor)
+    {
+        for (descriptor = range.First + range.Count - 1; descriptor >= range.First; descriptor--)
+        {
+            if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private static int CountWritersInRun(FileIdentity file, bool isWatched)
     {

@@ -158,7 +158,7 @@ internal sealed class WriteTracker : IDisposable
             && !_hasSandbox
             && (SystemCall)call.Number != SystemCall.OpenAt2
             && DatabasePath.Split(path.Real, out _) != FileRole.Shared
-            && _opener.TryOpenTracked(call, path.Real, open, out FileStatus opened)
+            && _opener.TryOpenTracked(call, path, open, out FileStatus opened)
         )
         {
             if (!exists && opened.Length == 0)

@@ -205,6 +205,30 @@ public sealed class WriteTrackingTests : IDisposable
         Run("assert 640 <= max(many) < 1024, many");
     }
 
+    [Theory]
+    [InlineData("os.O_WRONLY", 0, 1000)]
+    [InlineData("os.O_WRONLY", 900, 100)]
+    [InlineData("os.O_RDWR", 0, 128)]
+    [InlineData("os.O_RDWR | os.O_EXCL", 600, 400)]
+    public void Written_files_work_with_select_under_a_high_limit_for_open_files(string flags, int others, int count)
+    {
+        Run($"import select; others = [os.dup(0) for n in range({others})]");
+
+        Run($"many = [os.open(f'data/{{n}}', {flags} | os.O_CREAT) for n in range({count})]");
+
+        Run("select.select([], many + [os.dup(many[0])], [], 0)");
+    }
+
+    [Fact]
+    public void Only_large_files_and_processes_beyond_the_limit_of_select_get_high_descriptors()
+    {
+        Run("os.truncate('data/old', 16 << 20); others = [os.dup(0) for n in range(900)]");
+
+        Run("assert os.open('data/old', os.O_WRONLY) >= 2560");
+        Run("assert os.open('data/old', os.O_WRONLY | os.O_APPEND) < 1024");
+        Run("others = [os.dup(0) for n in range(200)]; assert os.open('data/a', os.O_WRONLY | os.O_CREAT) >= 2560");
+    }
+
     [Fact]
     public void Tracked_descriptors_behave_like_ordinary_ones()
     {
