@@ -289,6 +289,10 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <summary>Waits until rules 2 are in force on this node.</summary>
     internal Task WaitForTreeAsync(CancellationToken cancellation) => _hasTree.Task.WaitAsync(cancellation);
 
+    /// <inheritdoc cref="BatchApplier.Accepts"/>
+    internal bool Accepts(ReadOnlyMemory<byte> batch) =>
+        _damaged is null && _replica is TreeReplica tree && tree.Accepts(batch);
+
     /// <summary>Captures the whole tree.</summary>
     internal IFrozenTree Freeze() => OpenImage();
 

@@ -84,11 +84,13 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
     /// <param name="contents">Any number of operations that can be deferred.</param>
     /// <param name="published">The uploads that the operations consume.</param>
     /// <param name="kept">The uploads that a later publication needs. All others are discarded.</param>
+    /// <param name="commit">A transaction that may be sent right behind that entry.</param>
     internal async ValueTask PublishAsync(
         List<PlannedOperation> structure,
         List<PlannedOperation> contents,
         IEnumerable<ulong> published,
-        HashSet<ulong> kept
+        HashSet<ulong> kept,
+        WaitingCommit? commit = null
     )
     {
         contents = [.. contents, .. _uploads.Except(published).Except(kept).Select(PlanDiscard)];
@@ -114,6 +116,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         }
 
         _changesTree = true;
+        await SendAsync(commit);
         await FlushAsync();
         _uploads.IntersectWith(kept);
         _uploads.TrimExcess();
@@ -211,7 +214,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         _paths.Add(operation.Path);
     }
 
-    private async ValueTask SendAsync()
+    private async ValueTask SendAsync(WaitingCommit? commit = null)
     {
         while (
             _inFlight.Count > 0 && (_changesTree || _bytesInFlight >= (IsBuffering ? BufferedBytesMax : _window.Bytes))
@@ -224,7 +227,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         {
             long now = time.GetTimestamp();
             _bytesInFlight += _batch.Length;
-            _inFlight.Enqueue(new(run.SendAsync(_batch).AsTask(), _batch.Length, _paths, _bytesInFlight, now));
+            _inFlight.Enqueue(new(run.SendAsync(_batch, commit).AsTask(), _batch.Length, _paths, _bytesInFlight, now));
         }
 
         // The operations are encoded by now. A new buffer for each batch would fill the large object heap.

@@ -21,7 +21,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private readonly Queue<Arrival> _arrivals = new();
 
     // The commits that no round has admitted yet.
-    private readonly List<TaskCompletionSource<string?>> _waiting = [];
+    private readonly List<Waiter> _waiting = [];
     private string? _stopReason;
     private volatile string? _problem;
     private volatile bool _isRoundDue;
@@ -117,7 +117,10 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     internal void IdentifyDatabases() => Array.ForEach(_tracker.Databases.Paths.ToArray(), _tracker.Databases.Identify);
 
     /// <inheritdoc/>
-    public ValueTask<string?> WaitAsync(CancellationToken cancellation)
+    public ValueTask<string?> WaitAsync(CancellationToken cancellation) => WaitAsync(commit: null, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<string?> WaitAsync(WaitingCommit? commit, CancellationToken cancellation)
     {
         // The proxy can call this while the run is ending, and a disposed tracker reads no events.
         if (
@@ -129,7 +132,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             return default;
         }
 
-        var barrier = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        commit?.Prepare(cancellation);
+        var barrier = new Waiter(commit);
         lock (_gate)
         {
             if (_stopReason is not null)
@@ -292,7 +296,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     private async Task<string?> RunRoundAsync(bool isFlush, CancellationToken cancellation)
     {
-        List<TaskCompletionSource<string?>> admitted = [];
+        List<Waiter> admitted = [];
         string? failure = "The run has ended.";
         try
         {
@@ -301,6 +305,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                     isFlush ? null : Application,
                     () => Transfer(_waiting, admitted),
                     () => admitted.Count == 0 && !HasWaiting && _problem is null,
+                    () => admitted.Find(static each => each.Commit is not null)?.Commit,
                     cancellation
                 );
             _postponedSince = IsPostponed ? _postponedSince ?? _context.Time.GetTimestamp() : null;
@@ -330,7 +335,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
     }
 
-    private void Transfer(List<TaskCompletionSource<string?>> from, List<TaskCompletionSource<string?>> to)
+    private void Transfer(List<Waiter> from, List<Waiter> to)
     {
         lock (_gate)
         {
@@ -426,6 +431,13 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 Volatile.Write(ref _lastSweep, _context.Time.GetTimestamp());
             }
         }
+    }
+
+    /// <summary>A barrier that is waiting for a round, and its transaction if the round may send that.</summary>
+    private sealed class Waiter(WaitingCommit? commit)
+        : TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        internal WaitingCommit? Commit => commit;
     }
 
     /// <summary>A file that is staged before it arrives in a root.</summary>

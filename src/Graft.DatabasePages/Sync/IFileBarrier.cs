@@ -10,4 +10,10 @@ internal interface IFileBarrier
     /// <returns>Null on success. Otherwise the reason for the failure, and the commit must be rejected.</returns>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     ValueTask<string?> WaitAsync(CancellationToken cancellation);
+
+    /// <summary>
+    /// Waits likewise, and may send the transaction with the files. The caller must then use its
+    /// <see cref="WaitingCommit.Outcome"/>, and must end the run if the wait has failed.
+    /// </summary>
+    ValueTask<string?> WaitAsync(WaitingCommit? commit, CancellationToken cancellation) => WaitAsync(cancellation);
 }

@@ -81,12 +81,14 @@ internal sealed class SyncRound
     /// <param name="application">The application, or null if it isn't running.</param>
     /// <param name="admit">Called at moments whose earlier changes the round is certain to include.</param>
     /// <param name="mayYield">Returns whether the round may succeed without a publication.</param>
+    /// <param name="findCommit">Returns an admitted transaction that may be sent with the publication.</param>
     /// <param name="cancellation">Cancels the operation, after which this object must not be used.</param>
     /// <returns>Null on success. Otherwise the first file that could not be sent, the reason and the remedy.</returns>
     internal async Task<string?> RunAsync(
         IApplicationControl? application,
         Action admit,
         Func<bool> mayYield,
+        Func<WaitingCommit?> findCommit,
         CancellationToken cancellation
     )
     {
@@ -104,7 +106,7 @@ internal sealed class SyncRound
                 }
 
                 _context.CheckCapture?.Invoke();
-                if (await TryPublishAsync())
+                if (await TryPublishAsync(findCommit()))
                 {
                     _tracker.Confirm();
                     _files.Confirm();
@@ -236,7 +238,7 @@ internal sealed class SyncRound
             )
             {
                 stagedBytes = _sender.StagedBytes;
-                await TryPublishAsync();
+                await TryPublishAsync(commit: null);
             }
         }
 
@@ -254,7 +256,7 @@ internal sealed class SyncRound
         : null;
 
     // Returns false if the directories must be captured again.
-    private async ValueTask<bool> TryPublishAsync()
+    private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
         var publication = new Publication(_context, _reader.Draft);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
@@ -273,7 +275,8 @@ internal sealed class SyncRound
             fits ? publication.Structure : [],
             publication.Contents,
             publication.Nodes.Select(static node => node.File?.Upload ?? 0),
-            _files.EndDraft()
+            _files.EndDraft(),
+            fits ? commit : null
         );
         await (fits ? default : _sender.ApplyAsync(publication.Structure));
         Array.ForEach(publication.Nodes, Record);

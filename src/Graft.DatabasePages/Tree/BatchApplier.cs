@@ -43,6 +43,49 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
         return default;
     }
 
+    /// <summary>
+    /// Returns true if a batch only changes existing entries, and would be applied completely. Changes nothing. Any
+    /// thread may call this while no command of the batch's run is being applied.
+    /// </summary>
+    internal bool Accepts(ReadOnlyMemory<byte> command)
+    {
+        var reader = new TreeBatchReader();
+        Dictionary<ulong, (uint Blocks, long End)> uploads = [];
+        HashSet<TreePath> published = [];
+        long bytes = 0;
+        bool isAccepted =
+            state.StagedCount == 0
+            && reader.TryBegin(command)
+            && CommandValidator.CheckRun(reader.Run, View.Run, isEnd: false) is null;
+        for (int position = 0; isAccepted && !reader.IsAtEnd; position++)
+        {
+            isAccepted = position < TreeBatch.OperationsMax && reader.TryRead() is { } operation && Passes(operation);
+        }
+
+        return isAccepted;
+
+        // None of the accepted operations changes the outcome of a later check, except as counted here.
+        bool Passes(TreeOperation operation)
+        {
+            (uint blocks, long end) = uploads.GetValueOrDefault(operation.Upload);
+            switch (operation.Kind)
+            {
+                case TreeOperationKind.Write when published.Count == 0 && operation.Block >= end:
+                    uint count = (uint)BlockHeap.CountBlocks(operation.Bytes.Length);
+                    bytes += (long)count * TreeBatch.BlockBytes;
+                    uploads[operation.Upload] = (blocks + count, (long)operation.Block + count);
+                    return (CheckWrite(operation, uploads.Count - 1) ?? CheckSpace(bytes)) is null;
+                case TreeOperationKind.Publish when operation.BaseVersion != 0 && published.Add(operation.Path):
+                    uploads.Remove(operation.Upload);
+                    return (CheckTarget(operation.Path) ?? CheckPublish(operation, blocks)) is null;
+                case TreeOperationKind.Attributes:
+                    return CheckPath(operation.Path) is null && View.Find(operation.Path) is not null;
+                default:
+                    return false;
+            }
+        }
+    }
+
     private static string? CheckPath(TreePath path) =>
         path.IsValid
             ? null
@@ -117,12 +160,7 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
     private string? Write(in TreeOperation operation)
     {
         StagedEntry? upload = state.FindUpload(operation.Upload);
-        string? problem =
-            operation.Upload == 0 ? "An upload's number must not be zero."
-            : upload is null && state.StagedCount >= limits.EntriesMax ? "Too many uploads are unpublished."
-            : ((long)operation.Block * TreeBatch.BlockBytes) + operation.Bytes.Length > limits.BytesMax
-                ? limits.DescribeTooLarge()
-            : CheckSpace(operation.Bytes.Length);
+        string? problem = CheckWrite(operation, upload is null ? state.StagedCount : null);
         if (problem is null)
         {
             state.Heap.Write(upload ?? state.BeginUpload(operation.Upload), operation.Block, operation.Bytes.Span);
@@ -131,20 +169,30 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
         return problem;
     }
 
-    private string? CheckPublish(in TreeOperation operation)
+    // The number of other staged entries matters only if the write begins an upload.
+    private string? CheckWrite(in TreeOperation operation, int? otherStaged) =>
+        operation.Upload == 0 ? "An upload's number must not be zero."
+        : otherStaged >= limits.EntriesMax ? "Too many uploads are unpublished."
+        : ((long)operation.Block * TreeBatch.BlockBytes) + operation.Bytes.Length > limits.BytesMax
+            ? limits.DescribeTooLarge()
+        : CheckSpace(operation.Bytes.Length);
+
+    private string? CheckPublish(in TreeOperation operation) =>
+        CheckPublish(operation, state.FindUpload(operation.Upload)?.Blocks ?? 0);
+
+    private string? CheckPublish(in TreeOperation operation, uint stagedBlocks)
     {
-        StagedEntry? upload = state.FindUpload(operation.Upload);
         TreeNode? patched = operation.BaseVersion == 0 ? null : View.Find(operation.Path);
         if (operation.Size > (ulong)limits.BytesMax)
         {
             return limits.DescribeTooLarge();
         }
 
-        if ((upload?.Blocks ?? 0) != operation.Block)
+        if (stagedBlocks != operation.Block)
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"The upload of '{operation.Path}' has {upload?.Blocks ?? 0} blocks instead of {operation.Block}."
+                $"The upload of '{operation.Path}' has {stagedBlocks} blocks instead of {operation.Block}."
             );
         }
 

@@ -115,6 +115,9 @@ internal sealed class TreeReplica : IPageReplica
     /// <inheritdoc cref="PageStore.Reclaim"/>
     internal void Reclaim(bool cancelsPins) => _store.Reclaim(cancelsPins);
 
+    /// <inheritdoc cref="BatchApplier.Accepts"/>
+    internal bool Accepts(ReadOnlyMemory<byte> batch) => _writer?.Batches.Accepts(batch) == true;
+
     public IReadOnlyList<StateRow> Open()
     {
         using PagePin pin = Pin();

@@ -15,6 +15,12 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
     public ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         group.WriteAsLeaderAsync(command, CommitTimeout, cancellation);
 
+    public (Task<WriteResult> First, Task<WriteResult> Second) WritePair(
+        ReadOnlyMemory<byte> first,
+        ReadOnlyMemory<byte> second,
+        CancellationToken cancellation
+    ) => group.WritePairAsLeader(first, second, CommitTimeout, cancellation);
+
     public ValueTask<WriteResult> ForwardAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         group.WriteOwnedAsync(command, default, cancellation);
 

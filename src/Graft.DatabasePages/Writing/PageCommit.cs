@@ -59,6 +59,10 @@ internal sealed class PageCommit(PageLog log, PageCommand command, CancellationT
         return (await log.SendAsync(_next.EncodeDrop(), runCancellation)).Outcome;
     }
 
+    /// <summary>Encodes a whole transaction, or returns nothing if it needs more than one command.</summary>
+    internal ReadOnlyMemory<byte> EncodeWhole(ReadOnlySpan<uint> numbers, ReadOnlySpan<byte> pages) =>
+        Encode(numbers, pages, isLast: true) is var (command, count) && count == numbers.Length ? command : default;
+
     // Encodes as many pages as fit in a command. The compressed size is unknown in advance, so try all pages first and
     // fall back to a count that is certain to fit.
     private (ReadOnlyMemory<byte> Command, int Count) Encode(

@@ -7,6 +7,11 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(20);
 
+    private readonly Lock _gate = new();
+
+    // The number of commands that may still change the tree. Each run has a log of its own.
+    private int _undecided;
+
     internal IPageWriter Writer => writer;
 
     /// <summary>Begins a run, which fences off further commands from earlier runs on any node.</summary>
@@ -16,7 +21,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     internal async ValueTask<PageRun> BeginRunAsync(CancellationToken cancellation)
     {
         WriteResult begun = await writer.WriteAsync(PageCommand.BeginRun, cancellation);
-        return new PageRun(this, begun.Index.Value, cancellation);
+        return new PageRun(new PageLog(writer, time), begun.Index.Value, cancellation);
     }
 
     /// <summary>Migrates the replicas to the tree, unless they have been migrated. A run may be in progress.</summary>
@@ -25,25 +30,80 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     internal ValueTask<(PageOutcome Outcome, string Reason)> SwitchAsync(CancellationToken cancellation) =>
         SendAsync(PageCommand.Switch, cancellation);
 
-    /// <inheritdoc cref="SendBatchAsync"/>
+    /// <summary>Sends a command, retrying transient rejections until there is an outcome.</summary>
     internal async ValueTask<(PageOutcome Outcome, string Reason)> SendAsync(
         ReadOnlyMemory<byte> command,
         CancellationToken cancellation
     )
     {
-        BatchOutcome sent = await SendBatchAsync(command, cancellation);
+        BatchOutcome sent = await SendBatchAsync(command, commit: null, cancellation);
         return (sent.Outcome, sent.Reason);
     }
 
-    /// <summary>Sends a command, retrying transient rejections until there is an outcome.</summary>
-    internal async ValueTask<BatchOutcome> SendBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
+    /// <summary>Like <see cref="SendAsync"/>, and may send a transaction right behind the command.</summary>
+    /// <remarks>
+    /// The transaction must not be applied if the command is refused. If no other command of the run is undecided, the
+    /// replica has the state that the command will meet, so the command can be validated before it is sent. The start
+    /// or end of a run may still come first, but the transaction is then refused too.
+    /// </remarks>
+    internal async ValueTask<BatchOutcome> SendBatchAsync(
+        ReadOnlyMemory<byte> command,
+        WaitingCommit? commit,
+        CancellationToken cancellation
+    )
     {
-        while (true)
+        (Task<WriteResult>? first, Task<WriteResult>? second) = (null, null);
+        lock (_gate)
+        {
+            if (++_undecided == 1 && commit?.MayFollow(command) == true)
+            {
+                (first, second) = writer.WritePair(command, commit.Command, cancellation);
+            }
+        }
+
+        commit?.Outcome = second is null ? null : await ReadSecondAsync(second);
+        BatchOutcome outcome = await RetryAsync(command, first, cancellation);
+
+        // A command with an unknown outcome may still be applied.
+        bool isKnown = outcome.Outcome != PageOutcome.RunIsOver && commit?.Outcome?.Outcome != PageOutcome.RunIsOver;
+        lock (_gate)
+        {
+            _undecided -= isKnown ? 1 : 0;
+        }
+
+        return outcome;
+    }
+
+    // Returns null if the command is not in the log.
+    private static async Task<BatchOutcome?> ReadSecondAsync(Task<WriteResult> written)
+    {
+        try
+        {
+            return Read(await written);
+        }
+        catch (RejectedException)
+        {
+            return null;
+        }
+        catch (Exception exception)
+            when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
+        {
+            return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0);
+        }
+    }
+
+    private async ValueTask<BatchOutcome> RetryAsync(
+        ReadOnlyMemory<byte> command,
+        Task<WriteResult>? attempt,
+        CancellationToken cancellation
+    )
+    {
+        for (; ; attempt = null)
         {
             TimeSpan pause = RetryPause;
             try
             {
-                return Read(await writer.WriteAsync(command, cancellation));
+                return Read(attempt is null ? await writer.WriteAsync(command, cancellation) : await attempt);
             }
             catch (OverloadedException overloaded)
             {

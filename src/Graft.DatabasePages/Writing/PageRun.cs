@@ -46,7 +46,8 @@ internal sealed class PageRun
     /// batch waits for the outcomes of all earlier ones, and later ones wait for its outcome.
     /// </remarks>
     /// <param name="batch">The batch, which is encoded before this method returns.</param>
-    internal async ValueTask<BatchOutcome> SendAsync(TreeBatch batch)
+    /// <param name="commit">A transaction that may be sent together with the batch.</param>
+    internal async ValueTask<BatchOutcome> SendAsync(TreeBatch batch, WaitingCommit? commit = null)
     {
         (ReadOnlyMemory<byte> command, int count) = (batch.Encode(Number), batch.Count);
         var done = new TaskCompletionSource();
@@ -61,7 +62,7 @@ internal sealed class PageRun
         try
         {
             await turn;
-            BatchOutcome outcome = await _log.SendBatchAsync(command, _runCancellation);
+            BatchOutcome outcome = await _log.SendBatchAsync(command, commit, _runCancellation);
             return outcome.Outcome == PageOutcome.Done ? outcome with { Position = count } : outcome;
         }
         finally

@@ -36,4 +36,10 @@ public readonly record struct WriteOptions
     /// meaningful only under the current leadership.
     /// </summary>
     internal bool IsNeverHeld { get; init; }
+
+    /// <summary>The pair that the write belongs to, or null. Requires <see cref="IsNeverHeld"/>.</summary>
+    internal WritePair? Pair { get; init; }
+
+    /// <summary>Whether this is the second write of its pair, which must be submitted right after the first.</summary>
+    internal bool IsSecond { get; init; }
 }

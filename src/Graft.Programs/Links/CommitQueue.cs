@@ -184,7 +184,23 @@ internal sealed class CommitQueue(
         bool isNeeded = part.Numbers.Length > 0 || (isLast && (_commit is not null || !hasSameSize));
         if (isNeeded && isLast && _refusal is null && databases.Barrier is { } barrier)
         {
-            _refusal = await barrier.WaitAsync(ended);
+            WaitingCommit? waiting = _commit is null
+                ? new(
+                    run.Begin(name, message.Header.Number, _pageSize, part.Size),
+                    part.Numbers,
+                    part.Pages,
+                    databases.Machine
+                )
+                : null;
+            _refusal = await barrier.WaitAsync(waiting, ended);
+            if (waiting?.Outcome is { } sent)
+            {
+                // The transaction may be in the log, so a failure of the barrier can't reject it anymore.
+                bool isKnown = _refusal is null && sent.Outcome != PageOutcome.RunIsOver;
+                _refusal = sent.Outcome == PageOutcome.Done ? null : sent.Reason;
+                return isKnown && await DecideAsync(message.Header.Number, part.Size);
+            }
+
             if (_refusal is not null && _commit is { } begun && await begun.DropAsync() == PageOutcome.RunIsOver)
             {
                 return false;

@@ -36,8 +36,19 @@ internal sealed class ProposalValidator(
         : !HasDiskSpaceFor(write) ? RejectForSpace(now)
         : null;
 
+    /// <summary>Returns the rejection if a write would be appended without the first write of its pair.</summary>
+    /// <param name="write">The write.</param>
+    /// <param name="proposed">The earlier writes of the proposal, which is appended as a whole or not at all.</param>
+    internal RejectedException? ValidatePair(PendingWrite write, List<PendingWrite> proposed) =>
+        write.Options is { IsSecond: true, Pair: { } pair } && pair.Term != core.Term && !Contains(proposed, pair)
+            ? new RejectedException(RejectReason.Superseded, "The command that must precede this one was rejected.")
+            : null;
+
     /// <summary>Returns the rejection if the log accepts no entries at all; otherwise null.</summary>
     internal RejectedException? ValidateLogSpace() => log.LacksSpace ? CreateDiskFullError() : null;
+
+    private static bool Contains(List<PendingWrite> writes, WritePair pair) =>
+        writes.Exists(each => each.Options.Pair == pair);
 
     private RejectedException RejectForSpace(Instant now)
     {

@@ -143,7 +143,10 @@ internal sealed class WriteIntake : IResumingGroup
     private void Offer(PendingWrite write, Instant now)
     {
         CallerResumer? resumer = _services.Resumer;
-        if (!TryEnqueue(write) || resumer?.TryCollect(write, this, now) == true || !NeedsTurn())
+
+        // The second write of a pair starts the turn, so that one batch has both.
+        bool awaitsSecond = write.Options is { Pair: not null, IsSecond: false };
+        if (!TryEnqueue(write) || awaitsSecond || resumer?.TryCollect(write, this, now) == true || !NeedsTurn())
         {
             return;
         }

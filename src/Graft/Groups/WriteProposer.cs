@@ -250,7 +250,7 @@ internal sealed class WriteProposer
             {
                 _intake.Drop(write);
             }
-            else if ((_intake.ValidateBeforeProposal(write) ?? _validator.Validate(write, now)) is { } rejection)
+            else if (Validate(write, now) is { } rejection)
             {
                 _intake.Refuse(write, rejection);
             }
@@ -290,6 +290,11 @@ internal sealed class WriteProposer
         }
     }
 
+    private RejectedException? Validate(PendingWrite write, Instant now) =>
+        _intake.ValidateBeforeProposal(write)
+        ?? _validator.Validate(write, now)
+        ?? _validator.ValidatePair(write, _proposed);
+
     private void Append(EntryId first, int bytes, Instant now)
     {
         PayloadBlock block = _log.RentBlock(bytes);
@@ -305,6 +310,7 @@ internal sealed class WriteProposer
 
             // The command is void if an entry ahead, which is not applied yet, switches the group to effects.
             write.SetEntry(entry, keepsCommand: Pipeline is not null);
+            write.Options.Pair?.Term = entry.Term;
             if (write.Form == WriteForm.SkipEntry)
             {
                 _poison.Decide(entry);

@@ -178,6 +178,27 @@ public sealed partial class GraftGroup
             cancellation
         );
 
+    /// <summary>Like <see cref="WriteAsLeaderAsync"/>, for the two commands of a <see cref="WritePair"/>.</summary>
+    internal (Task<WriteResult> First, Task<WriteResult> Second) WritePairAsLeader(
+        ReadOnlyMemory<byte> first,
+        ReadOnlyMemory<byte> second,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        var options = new WriteOptions
+        {
+            IsLocalOnly = true,
+            IsNeverHeld = true,
+            Timeout = timeout,
+            Pair = new WritePair(),
+        };
+        return (SubmitAsync(first, options), SubmitAsync(second, options with { IsSecond = true }));
+
+        async Task<WriteResult> SubmitAsync(ReadOnlyMemory<byte> command, WriteOptions each) =>
+            await _actor.WriteAsync(WriteForm.Command, command, each, cancellation);
+    }
+
     /// <summary>Queries this node's state machine once the state meets the requested consistency.</summary>
     /// <remarks>
     /// This is the usual way to read. A query changes nothing, so retrying is always safe. For special cases, see

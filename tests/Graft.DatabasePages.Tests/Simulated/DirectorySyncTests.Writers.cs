@@ -162,6 +162,22 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
+    public async Task A_round_sends_the_waiting_transaction_together_with_an_appended_line()
+    {
+        ModelInode log = await CommitTrackedAsync(20 * Small);
+        _files.Write(log, [.. log.Data, 2], reported: []);
+        byte[] page = Transaction.DrawFirstPage(new Consensus.SeededRandom(1), 1);
+        var commit = new WaitingCommit(_run.Begin("db", 1, page.Length, 1), (uint[])[1], page, _log.Machine);
+
+        ValueTask<string?> barrier = _sync.WaitAsync(commit, CancellationToken.None);
+        await _sync.WorkAsync(CancellationToken.None);
+
+        Assert.Null(await barrier);
+        Assert.Equal(PageOutcome.Done, commit.Outcome?.Outcome);
+        Assert.Equal(log.Data, _log.Read(log.Path));
+    }
+
+    [Fact]
     public async Task A_large_log_that_is_closed_before_every_commit_is_rarely_compared()
     {
         ModelInode log = await CommitTrackedAsync(20 * Small);

@@ -14,6 +14,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     private readonly List<string> _replaced = [];
     private ModelFileSystem _files = null!;
     private LocalPageLog _log = null!;
+    private PageRun _run = null!;
     private DirectorySync _sync = null!;
     private ModelSupervisor _supervisor = null!;
 
@@ -33,9 +34,9 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
             SmallFileBytes = Small,
             Limits = new TreeLimits { EntriesMax = EntriesMax },
         };
-        PageRun run = await _log.BeginRunAsync();
-        await DirectoryImport.RunAsync(context, run, [], CancellationToken.None);
-        _sync = new DirectorySync(context, run) { Replaced = path => _replaced.Add(path.ToString()) };
+        _run = await _log.BeginRunAsync();
+        await DirectoryImport.RunAsync(context, _run, [], CancellationToken.None);
+        _sync = new DirectorySync(context, _run) { Replaced = path => _replaced.Add(path.ToString()) };
         await _sync.BeginAsync(CancellationToken.None);
         _sync.Application = _supervisor = new ModelSupervisor(_files);
     }

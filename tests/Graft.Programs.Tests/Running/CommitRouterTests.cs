@@ -35,6 +35,7 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     private SupervisorLink _link = null!;
     private CommitRouter _router = null!;
     private string? _barrierFailure;
+    private BatchOutcome? _sentWithFiles;
     private Task _barrier = Task.CompletedTask;
     private int _acknowledged;
     private ulong _number;
@@ -193,6 +194,19 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         Assert.StartsWith("aborted: Graft stopped the application", Assert.Single(_events), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_commit_that_was_sent_with_its_files_is_not_sent_again(bool isApplied)
+    {
+        _sentWithFiles = new BatchOutcome(isApplied ? PageOutcome.Done : PageOutcome.Refused, 0, "refused", 1);
+        ulong before = _log.Last;
+
+        bool isCommitted = await ExchangeAsync(SupervisorMessage.Pages, Last, (2, Transaction.DrawPage(_random)));
+
+        Assert.Equal((isApplied, before), (isCommitted, _log.Last));
+    }
+
     void ICommitObserver.Add(ReadOnlySpan<uint> numbers, ReadOnlySpan<byte> pages) { }
 
     void ICommitObserver.Commit(uint size) { }
@@ -203,6 +217,12 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
     {
         await _barrier.WaitAsync(cancellation);
         return _barrierFailure;
+    }
+
+    ValueTask<string?> IFileBarrier.WaitAsync(WaitingCommit? commit, CancellationToken cancellation)
+    {
+        commit?.Outcome = _sentWithFiles;
+        return ((IFileBarrier)this).WaitAsync(cancellation);
     }
 
     void IFileHints.Add(FileHint hint, int process, TreePath path) => _hints.Add(hint);

@@ -12,26 +12,37 @@ internal sealed partial class FileWorld
         string? failure = message.Transaction is { IsFirst: true }
             ? await DatabasePromotion.CompleteAsync(barrier, run.Sync, path, CancellationToken.None)
             : null;
-        failure ??= await barrier.WaitAsync(CancellationToken.None);
         if (message.Transaction is not { } transaction)
         {
+            await barrier.WaitAsync(CancellationToken.None);
             return;
         }
 
-        if (failure is null)
+        uint[] numbers =
+        [
+            .. Enumerable.Range(1, transaction.Pages.Length / ModelTransaction.PageSize).Select(static n => (uint)n),
+        ];
+        PageCommit commit = run.Pages.Begin(
+            message.Path,
+            (ulong)Steps,
+            ModelTransaction.PageSize,
+            (uint)numbers.Length
+        );
+        var waiting = new WaitingCommit(commit, numbers, transaction.Pages, _log.Machine);
+        failure ??= await barrier.WaitAsync(waiting, CancellationToken.None);
+        if (waiting.Outcome is { } sent)
         {
-            uint[] numbers =
-            [
-                .. Enumerable
-                    .Range(1, transaction.Pages.Length / ModelTransaction.PageSize)
-                    .Select(static n => (uint)n),
-            ];
-            PageCommit commit = run.Pages.Begin(
-                message.Path,
-                (ulong)Steps,
-                ModelTransaction.PageSize,
-                (uint)numbers.Length
-            );
+            Note("sent with the publication");
+            if (sent.Outcome == PageOutcome.RunIsOver)
+            {
+                return;
+            }
+
+            ModelCheck.True(failure is null, $"a commit must not follow a failed publication: {failure}");
+            ModelCheck.True(sent.Outcome == PageOutcome.Done, $"a commit must not be refused: {sent.Reason}");
+        }
+        else if (failure is null)
+        {
             PageOutcome outcome = await commit.SendAsync(numbers, transaction.Pages, isLast: true);
             failure = outcome == PageOutcome.Done ? null : commit.Reason;
             ModelCheck.True(failure is null || HasFaults, $"a commit must not fail without a fault: {failure}");
@@ -99,11 +110,13 @@ internal sealed partial class FileWorld
     /// <summary>The real barrier, which completes on the simulation's thread once its files are checked.</summary>
     private sealed class CheckedBarrier(FileWorld world, ActiveRun run, int state) : IFileBarrier
     {
-        public ValueTask<string?> WaitAsync(CancellationToken cancellation)
+        public ValueTask<string?> WaitAsync(CancellationToken cancellation) => WaitAsync(commit: null, cancellation);
+
+        public ValueTask<string?> WaitAsync(WaitingCommit? commit, CancellationToken cancellation)
         {
             world.Note("barrier");
             var outcome = new TaskCompletionSource<string?>();
-            run.Waiting = (run.Sync.WaitAsync(cancellation).AsTask(), state, outcome);
+            run.Waiting = (run.Sync.WaitAsync(commit, cancellation).AsTask(), state, outcome);
             return new ValueTask<string?>(outcome.Task);
         }
     }
