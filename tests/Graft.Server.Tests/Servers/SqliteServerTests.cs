@@ -288,7 +288,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
 
         string answer = await Client.PostAsync(
-            path,
+            $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}timeout={HangLimit.Argument}",
             "["
                 + string.Join(',', Enumerable.Range(0, 50_000).Select(static i => $"[\"INSERT INTO t VALUES(?)\",{i}]"))
                 + "]"
