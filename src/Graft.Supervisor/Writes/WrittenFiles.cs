@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 
 namespace Graft.Supervisor;
 
@@ -67,6 +68,9 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
         var identity = new FileIdentity(request.Device, request.Inode);
         WrittenFile file = Find(identity) ?? Add(identity, request.ChangedNs);
         file.Check(request.Length, request.ChangedNs);
+
+        // An appender hides the timestamps of other writers, and its calls add no watch. The search adds one.
+        file.IsUntracked |= file.HasAppender && !file.IsWatched;
         bool isKnown = !file.IsUntracked;
         if (file.Mapper != 0 && !SharedMapping.CanWrite(file.Mapper, request.Inode))
         {
@@ -137,6 +141,16 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
         };
     }
 
+    private void WatchThrough(int process, int descriptor, WrittenFile file)
+    {
+        Span<byte> path = stackalloc byte[CallerPath.LengthMax];
+        int length = Linux.ReadLink(Encoding.ASCII.GetBytes($"/proc/{process}/fd/{descriptor}\0"), path);
+        if (length > 0)
+        {
+            watches.Watch(file, path[..length]);
+        }
+    }
+
     private void SearchWriters(FileIdentity identity, WrittenFile file)
     {
         long started = Stopwatch.GetTimestamp();
@@ -153,6 +167,10 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
                     ProcessFolder.TryReadPosition(process, descriptor, out long position, out int flags);
                     bool isStream = isInRun && TrackedDescriptors.IsStream(descriptor);
                     file.AddWriter(flags, isStream && position >= status.Length);
+                    if (file is { HasAppender: true, IsWatched: false })
+                    {
+                        WatchThrough(process, descriptor, file);
+                    }
                 }
             }
 
