@@ -80,7 +80,7 @@ internal sealed class CommitQueue(
                         isOver = true;
                         string reason =
                             $"Graft stopped the application, because a commit to {name} couldn't be confirmed.";
-                        control.Abort($"{reason} {_commit?.Reason}".TrimEnd());
+                        control.Abort($"{reason} {_commit?.Reason ?? _refusal}".TrimEnd());
                     }
                 }
                 catch (OperationCanceledException)
@@ -197,7 +197,7 @@ internal sealed class CommitQueue(
             {
                 // The transaction may be in the log, so a failure of the barrier can't reject it anymore.
                 bool isKnown = _refusal is null && sent.Outcome != PageOutcome.RunIsOver;
-                _refusal = sent.Outcome == PageOutcome.Done ? null : sent.Reason;
+                _refusal ??= sent.Outcome == PageOutcome.Done ? null : sent.Reason;
                 return isKnown && await DecideAsync(message.Header.Number, part.Size);
             }
 

@@ -32,7 +32,7 @@ internal static class TrackedDescriptors
     /// <summary>Finds a number that a process doesn't use, with a bounded number of probes.</summary>
     /// <param name="process">The process.</param>
     /// <param name="seed">Selects the first probe, and should differ between calls.</param>
-    /// <param name="mayExceedSelect">Whether to use the higher ranges even if the process could use select(2).</param>
+    /// <param name="mayExceedSelect">Whether to use the higher ranges even if the process has few descriptors.</param>
     /// <param name="descriptor">Receives the number.</param>
     internal static bool TryFindFree(int process, ulong seed, bool mayExceedSelect, out int descriptor)
     {
@@ -53,9 +53,12 @@ internal static class TrackedDescriptors
         ulong limit = ReadSoftLimit(process);
         foreach ((int first, int count) in Ranges)
         {
-            // The kernel assigns the lowest free number (open(2)), so a process that has this one has run out of lower
-            // numbers by itself.
-            if (first >= SelectEnd && !mayExceedSelect && WatchedDescriptors.IsFree(process, SelectEnd))
+            // A server with too many connections for the first range still needs its uploads to be paced.
+            if (
+                first >= SelectEnd
+                && !mayExceedSelect
+                && WatchedDescriptors.IsUsable(process, Ranges[0].First, Ranges[0].Count)
+            )
             {
                 break;
             }

@@ -172,6 +172,23 @@ public sealed class WriteTrackingTests : IDisposable
     }
 
     [Fact]
+    public void A_close_reveals_an_edit_of_a_log_that_an_untracked_appender_has_created()
+    {
+        Run("import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))");
+        Run("f = os.open('data/new', os.O_WRONLY | os.O_CREAT | os.O_APPEND); os.write(f, bytes(200000))");
+        _node.WaitFor(() => Written("os.write(f, b'x')", "new") == "");
+
+        using (
+            SafeFileHandle other = File.OpenHandle(PathOf("new"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite)
+        )
+        {
+            RandomAccess.Write(other, "edit"u8, 50_000);
+        }
+
+        _node.WaitFor(() => Written("os.write(f, b'x')", "new") == "unknown");
+    }
+
+    [Fact]
     public void A_write_to_a_file_without_a_watch_reports_the_whole_file()
     {
         Written("f = os.open('data/new', os.O_WRONLY | os.O_CREAT)", "new");
@@ -206,10 +223,10 @@ public sealed class WriteTrackingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("os.O_WRONLY", 0, 1000)]
-    [InlineData("os.O_WRONLY", 900, 100)]
+    [InlineData("os.O_WRONLY", 0, 500)]
+    [InlineData("os.O_WRONLY", 400, 100)]
     [InlineData("os.O_RDWR", 0, 128)]
-    [InlineData("os.O_RDWR | os.O_EXCL", 600, 400)]
+    [InlineData("os.O_RDWR | os.O_EXCL", 200, 300)]
     public void Written_files_work_with_select_under_a_high_limit_for_open_files(string flags, int others, int count)
     {
         Run($"import select; others = [os.dup(0) for n in range({others})]");
@@ -220,9 +237,10 @@ public sealed class WriteTrackingTests : IDisposable
     }
 
     [Fact]
-    public void Only_large_files_and_processes_beyond_the_limit_of_select_get_high_descriptors()
+    public void Only_large_files_and_processes_with_many_descriptors_get_high_descriptors()
     {
-        Run("os.truncate('data/old', 16 << 20); others = [os.dup(0) for n in range(900)]");
+        Run("os.truncate('data/old', 16 << 20); many = [os.open('data/a', os.O_WRONLY | os.O_CREAT)]");
+        Run("many += [os.open('data/a', os.O_WRONLY) for n in range(500)]");
 
         Run("assert os.open('data/old', os.O_WRONLY) >= 2560");
         Run("assert os.open('data/old', os.O_WRONLY | os.O_APPEND) < 1024");
