@@ -54,18 +54,18 @@ public sealed class StatementCostTests
     public void A_read_includes_the_runs_that_another_thread_is_aggregating()
     {
         List<Thread> threads = [];
+        using var started = new SemaphoreSlim(0);
         var times = new StatementTimes(new StillClock(), work =>
         {
-            var started = new TaskCompletionSource();
             threads.Add(
                 new Thread(() =>
                 {
-                    started.SetResult();
+                    started.Release();
                     work();
                 })
             );
             threads[^1].Start();
-            started.Task.Wait(TestContext.Current.CancellationToken);
+            started.Wait(TestContext.Current.CancellationToken);
         });
         string columns = string.Concat(Enumerable.Repeat(", 1", 1000));
 
