@@ -20,9 +20,6 @@ internal sealed class GroupSpace
 
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(500);
 
-    // With this much space available, the budget needn't be current in every turn. Large writes still force an update.
-    private const long AmpleBytes = 4L << 30;
-
     private readonly DiskGovernor _governor;
     private readonly GroupId _group;
     private readonly RaftCore _core;
@@ -83,14 +80,6 @@ internal sealed class GroupSpace
         Admitted.Bytes > 0
         || (_apply.ReplicatesEffects && _apply.Applied < LogIndex.Min(_core.CommitIndex, _core.DurableIndex));
 
-    private bool HasAmpleSpace =>
-        _budget is { AvailableBytes: > AmpleBytes, WrittenBytes: null, IsInstalling: false }
-        && _shortSince == Instant.Never
-        && _governor.Pressure == DiskPressure.None
-        && _waiters.Count == 0
-        && !(_apply.IsMachineFull || _log.LacksSpace || _log.IsDiskFull || _governor.Log.IsShortOfRoom)
-        && !(_snapshots.IsBusy || _reclaimer.IsTakingSnapshot || _core.IsReceivingSnapshot || _apply.IsRestoring);
-
     /// <summary>Returns the time of the next check, unless another event triggers a turn first.</summary>
     internal Instant NextDeadline(Instant now) =>
         now < _checkAt ? _checkAt
@@ -124,11 +113,6 @@ internal sealed class GroupSpace
         }
 
         FollowApplied();
-        if (now < _sizeStateAt && HasAmpleSpace && _governor.Measure(now) == _budget.NodeDisk)
-        {
-            return;
-        }
-
         Measure(now);
         bool isMachineFull = _apply.IsMachineFull;
         bool isOut = isMachineFull || _log.LacksSpace || _governor.Log.IsShortOfRoom;
