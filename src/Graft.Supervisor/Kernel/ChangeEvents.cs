@@ -38,7 +38,7 @@ internal sealed unsafe class ChangeEvents : IDisposable
     /// <summary>Empties the queue, and passes the watch and the mask of each event to a handler.</summary>
     internal void Drain(Action<int, int> handle)
     {
-        // A read that leaves room for another event has emptied the queue.
+        // The queue is empty if the buffer could have held another event after a read.
         for (int length = _buffer.Length; _buffer.Length - length < EventBytesMax; )
         {
             fixed (byte* start = _buffer)

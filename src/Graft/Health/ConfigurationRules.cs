@@ -56,7 +56,7 @@ internal static class ConfigurationRules
             if (Unreachable.Text(vitals) is { } problem)
             {
                 yield return Advertised.Failing(
-                    $"{member.Name} couldn't reconnect to a member after a restart",
+                    $"{member.Name} wouldn't be able to reconnect to a member after a restart",
                     $"it can't reach {problem.TrimEnd('.')}. Correct that member's --advertise, or the firewall"
                 );
             }

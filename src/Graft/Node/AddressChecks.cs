@@ -71,7 +71,7 @@ internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
         }
         catch (OperationCanceledException)
         {
-            // The report says that there is no response yet.
+            // The check continues in the background, and the report uses its initial error.
         }
     }
 
