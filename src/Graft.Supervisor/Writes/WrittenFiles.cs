@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text;
 
 namespace Graft.Supervisor;
 
@@ -18,6 +17,7 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
     private const int SearchPauseFactor = 20;
 
     private readonly Dictionary<FileIdentity, WrittenFile> _files = [];
+    private readonly CallerPath _path = new();
     private readonly long _startedNs = WrittenFile.NowNs;
     private bool _hasEvicted;
     private long _nextSearch;
@@ -141,16 +141,6 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
         };
     }
 
-    private void WatchThrough(int process, int descriptor, WrittenFile file)
-    {
-        Span<byte> path = stackalloc byte[CallerPath.LengthMax];
-        int length = Linux.ReadLink(Encoding.ASCII.GetBytes($"/proc/{process}/fd/{descriptor}\0"), path);
-        if (length > 0)
-        {
-            watches.Watch(file, path[..length]);
-        }
-    }
-
     private void SearchWriters(FileIdentity identity, WrittenFile file)
     {
         long started = Stopwatch.GetTimestamp();
@@ -167,9 +157,12 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
                     ProcessFolder.TryReadPosition(process, descriptor, out long position, out int flags);
                     bool isStream = isInRun && TrackedDescriptors.IsStream(descriptor);
                     file.AddWriter(flags, isStream && position >= status.Length);
-                    if (file is { HasAppender: true, IsWatched: false })
+                    if (
+                        file is { HasAppender: true, IsWatched: false }
+                        && _path.TryResolveDescriptor(process, descriptor, status)
+                    )
                     {
-                        WatchThrough(process, descriptor, file);
+                        watches.Watch(file, _path.Real);
                     }
                 }
             }
