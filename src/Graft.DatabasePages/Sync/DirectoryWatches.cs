@@ -9,6 +9,9 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     // rename of a watched directory would go unnoticed there.
     private readonly HashSet<TreePath> _unwatched = [];
 
+    // A moved directory keeps its watch (inotify_add_watch(2)), and the event of the move may arrive before Bind.
+    private int? _awaitingBind;
+
     internal LinkedFiles Links { get; } = new(watcher, time);
 
     internal bool HasUnwatched => _unwatched.Count > 0;
@@ -21,11 +24,13 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     internal int Watch(TreePath directory)
     {
         int watch = IsUnwatched(directory) ? IFileWatcher.Missing : watcher.Watch(directory);
-        return watch == IFileWatcher.LimitReached && Links.TryAbandon() ? watcher.Watch(directory) : watch;
+        _awaitingBind = watch == IFileWatcher.LimitReached && Links.TryAbandon() ? watcher.Watch(directory) : watch;
+        return _awaitingBind.Value;
     }
 
     internal void Bind(int watch, TreePath directory)
     {
+        _awaitingBind = null;
         if (watch >= 0)
         {
             _paths[watch] = directory;
@@ -80,9 +85,8 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     {
         foreach ((int watch, TreePath path) in _paths)
         {
-            if (path.IsAtOrBelow(directory))
+            if (path.IsAtOrBelow(directory) && _paths.Remove(watch) && watch != _awaitingBind)
             {
-                _paths.Remove(watch);
                 watcher.Unwatch(watch);
             }
         }

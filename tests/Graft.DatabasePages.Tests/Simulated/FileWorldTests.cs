@@ -26,6 +26,8 @@ public sealed class FileWorldTests
     [InlineData(13)]
     [InlineData(17)]
     [InlineData(26)]
+    [InlineData(48)]
+    [InlineData(49)]
     [InlineData(76)]
     [InlineData(205)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
