@@ -200,11 +200,14 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     /// <summary>Sends all changes, including outside deletions. The application must not be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
-    internal Task<string?> FlushAsync(CancellationToken cancellation)
+    internal async Task<string?> FlushAsync(CancellationToken cancellation)
     {
         _tracker.ReleaseDeletions();
         _round.VerifyPatched();
-        return RunRoundAsync(isFlush: true, cancellation);
+        string? failure = await RunRoundAsync(isFlush: true, cancellation);
+
+        // A file that was renamed since the previous round is found only at its new path.
+        return failure is null && _round.VerifyPatched() ? await RunRoundAsync(isFlush: true, cancellation) : failure;
     }
 
     /// <summary>Watches and scans the roots, before the application starts. No mirror may be running.</summary>

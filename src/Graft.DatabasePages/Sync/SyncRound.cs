@@ -65,16 +65,16 @@ internal sealed class SyncRound
     internal long SentBytes => _sender.StagedBytes;
 
     /// <summary>Makes the next round compare the files of which only the reported ranges were sent.</summary>
-    internal void VerifyPatched()
+    /// <returns>Whether there are such files.</returns>
+    internal bool VerifyPatched()
     {
         IEnumerable<TreePath> drafted = _reader
             .Draft.Top.Walk()
             .Where(static node => node.File is { IsPatched: true })
             .Select(static node => node.Path);
-        foreach (TreePath path in _inodes.ListPatched().Concat(drafted))
-        {
-            _reader.Schedule(path, isScanned: true);
-        }
+        TreePath[] paths = [.. _inodes.ListPatched(), .. drafted];
+        Array.ForEach(paths, path => _reader.Schedule(path, isScanned: true));
+        return paths.Length > 0;
     }
 
     /// <summary>Publishes all changes.</summary>

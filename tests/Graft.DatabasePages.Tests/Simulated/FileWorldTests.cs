@@ -30,6 +30,7 @@ public sealed class FileWorldTests
     [InlineData(49)]
     [InlineData(76)]
     [InlineData(205)]
+    [InlineData(1325)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]
