@@ -144,7 +144,7 @@ internal sealed class CommandRunner
     {
         Func<IReadOnlyList<BoundStatement>> bound = Bind(work);
         return (work.Connection?.Turns ?? new CallSerializer()).RunAsync(
-            async () =>
+            () =>
             {
                 if (IsReading)
                 {
@@ -156,7 +156,7 @@ internal sealed class CommandRunner
                 GraftConnection connection = Open(work.Connection, work.Operation);
                 IReadOnlyList<BoundStatement> statements = bound();
                 connection.ThrowIfNotOfTransaction(work.Transaction, statements);
-                return await RunAsync(connection, statements, work, read, cancellation);
+                return RunAsync(connection, statements, work, read, cancellation);
             },
             cancellation
         );

@@ -248,7 +248,7 @@ public sealed partial class GraftConnection : DbConnection
     /// <param name="timeout">The timeout in seconds, or 0 for no limit.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="GraftSqlException">A statement failed.</exception>
-    internal async Task<IReadOnlyList<AnswerPart>> ExecuteAsync(
+    internal Task<IReadOnlyList<AnswerPart>> ExecuteAsync(
         IReadOnlyList<BoundStatement> statements,
         bool isAtomic,
         int timeout,
@@ -256,7 +256,7 @@ public sealed partial class GraftConnection : DbConnection
     )
     {
         Session session = OpenSession();
-        return await Telemetry.ObserveAsync(
+        return Telemetry.ObserveAsync(
             async () =>
             {
                 try
@@ -269,7 +269,7 @@ public sealed partial class GraftConnection : DbConnection
                 }
             },
             statements,
-            Settings.Addresses[0]
+            Settings
         );
     }
 

@@ -33,6 +33,16 @@ public sealed class StatementTextTests
         Assert.Equal(kinds, string.Join(' ', StatementText.Split(sql).Select(static each => each.Info.Kind)));
 
     [Fact]
+    public void Texts_that_share_a_cache_slot_keep_their_own_statements()
+    {
+        string[] texts = [.. Enumerable.Range(0, 2000).Select(static number => $"SELECT {number}")];
+
+        string[] twice = [.. texts.Concat(texts).Select(static sql => Assert.Single(StatementText.Split(sql)).Sql)];
+
+        Assert.Equal([.. texts, .. texts], twice);
+    }
+
+    [Fact]
     public void Statements_that_differ_in_the_names_of_parameters_become_the_same_text()
     {
         IReadOnlyList<StatementText> statements = StatementText.Split(

@@ -20,6 +20,7 @@ internal sealed class Cluster : IAsyncDisposable
 
     private readonly GraftClient _client;
     private readonly GraftConnectionStringBuilder _settings;
+    private readonly GraftConsistency _consistency;
     private readonly Lock _gate = new();
     private int _users;
     private bool _isRetired;
@@ -35,7 +36,7 @@ internal sealed class Cluster : IAsyncDisposable
     /// <exception cref="ArgumentException">The settings specify no node or are inconsistent.</exception>
     internal Cluster(GraftConnectionStringBuilder settings, TimeProvider time, ClientSeams? seams = null)
     {
-        (_settings, _time) = (settings, time);
+        (_settings, _consistency, _time) = (settings, settings.Consistency, time);
         Jitter = seams is null ? Random.Shared : new Random((int)seams.Seed);
         if (settings.Addresses.Count == 0)
         {
@@ -90,7 +91,7 @@ internal sealed class Cluster : IAsyncDisposable
     internal StrongBox<ulong> LastWrite { get; set; } = new();
 
     private ReadConsistency Consistency =>
-        _settings.Consistency switch
+        _consistency switch
         {
             GraftConsistency.Lease => ReadConsistency.Lease,
             GraftConsistency.Bounded => ReadConsistency.Bounded(_settings.MaxStaleness),
@@ -132,8 +133,8 @@ internal sealed class Cluster : IAsyncDisposable
     /// <param name="timeout">The timeout for each call.</param>
     /// <param name="cancellation">Cancels the query.</param>
     /// <exception cref="GraftException">No node responded.</exception>
-    internal async Task<SqlStream> QueryAsync(SqlQuery query, TimeSpan timeout, CancellationToken cancellation) =>
-        await SqlStream.ReadAsync(
+    internal ValueTask<SqlStream> QueryAsync(SqlQuery query, TimeSpan timeout, CancellationToken cancellation) =>
+        SqlStream.ReadAsync(
             async (encodedQuery, level, cancel) =>
             {
                 QueryResult result = await _client.QueryAsync(encodedQuery, level, ForRead(timeout), cancel);
@@ -190,7 +191,7 @@ internal sealed class Cluster : IAsyncDisposable
             (command, cancel) => new ValueTask<WriteResult>(WriteOnceAsync(command, timeout(), cancel)),
             options with
             {
-                UsesLease = _settings.Consistency == GraftConsistency.Lease,
+                UsesLease = _consistency == GraftConsistency.Lease,
             },
             cancellation
         );

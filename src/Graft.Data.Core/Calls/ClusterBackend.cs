@@ -33,8 +33,8 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
         return await SqlResponse.ReadAsync(await cluster.QueryAsync(query, Timeout, cancellation), cancellation);
     }
 
-    public async ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
-        await cluster.WriteAsync(request, Timeout, cancellation);
+    public ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
+        new(cluster.WriteAsync(request, Timeout, cancellation));
 
     public async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
         await cluster.BeginAsync(options with { IdleMax = IdleMax }, () => Timeout, cancellation);

@@ -32,17 +32,18 @@ internal static class Telemetry
     );
 
     /// <summary>Runs a command, and records an activity and the duration if there are listeners.</summary>
-    internal static async Task<T> ObserveAsync<T>(
+    internal static Task<T> ObserveAsync<T>(
+        Func<Task<T>> run,
+        IReadOnlyList<BoundStatement> statements,
+        GraftConnectionStringBuilder settings
+    ) => Source.HasListeners() || Duration.Enabled ? RecordAsync(run, statements, settings.Addresses[0]) : run();
+
+    private static async Task<T> RecordAsync<T>(
         Func<Task<T>> run,
         IReadOnlyList<BoundStatement> statements,
         NodeAddress server
     )
     {
-        if (!Source.HasListeners() && !Duration.Enabled)
-        {
-            return await run();
-        }
-
         string summary = Summary(statements);
         using Activity? activity = Source.StartActivity(summary.Length > 0 ? summary : System, ActivityKind.Client);
         Describe(activity, statements, summary, server);

@@ -7,6 +7,11 @@ namespace Graft.Data;
 /// <summary>One statement of a command's SQL text, with the names of its parameters.</summary>
 internal sealed class StatementText
 {
+    private const int CachedLengthMax = 2048;
+
+    // Applications create a command for each execution, mostly with the same few texts. The text's hash selects a slot.
+    private static readonly Parsed?[] Recent = new Parsed?[512];
+
     private StatementText(ReadOnlySpan<byte> sql, string? whole)
     {
         Info = StatementInfo.Of(sql);
@@ -26,6 +31,7 @@ internal sealed class StatementText
         }
 
         Parameters = [.. numbers.Keys];
+        BindingOrder = [.. Enumerable.Range(0, Parameters.Count).OrderBy(index => NumberOf(Parameters[index]))];
         MixesPrefixes = Parameters.Any(name => name[0] != Parameters[0][0]);
         IsNumbered = numbers.Count > 0 && !needsNames;
         Sql = whole ?? (IsNumbered ? NumberParameters(sql, numbers) : Encoding.UTF8.GetString(sql)).TrimEnd();
@@ -47,6 +53,9 @@ internal sealed class StatementText
     /// <summary>The distinct parameter names, including their prefixes.</summary>
     internal IReadOnlyList<string> Parameters { get; }
 
+    /// <summary>The indexes of <see cref="Parameters"/>, sorted by <see cref="NumberOf"/>.</summary>
+    internal int[] BindingOrder { get; }
+
     /// <summary>Whether the parameters have different prefixes, in which case two may differ only by prefix.</summary>
     internal bool MixesPrefixes { get; }
 
@@ -56,8 +65,29 @@ internal sealed class StatementText
     /// </summary>
     internal bool IsNumbered { get; }
 
+    /// <summary>Returns the number of a parameter such as <c>?2</c>, or zero for a named parameter.</summary>
+    internal static int NumberOf(string name) =>
+        name[0] == '?' && int.TryParse(name.AsSpan(1), CultureInfo.InvariantCulture, out int number) ? number : 0;
+
     /// <summary>Splits SQL text into statements. Whitespace and comments alone do not form a statement.</summary>
     internal static IReadOnlyList<StatementText> Split(string sql)
+    {
+        if (sql.Length > CachedLengthMax)
+        {
+            return Parse(sql);
+        }
+
+        ref Parsed? slot = ref Recent[sql.GetHashCode(StringComparison.Ordinal) & (Recent.Length - 1)];
+        Parsed? parsed = slot;
+        if (parsed?.Sql != sql)
+        {
+            slot = parsed = new Parsed(sql, Parse(sql));
+        }
+
+        return parsed.Statements;
+    }
+
+    private static StatementText[] Parse(string sql)
     {
         // The final line break tells a terminating semicolon from one at the end of an unterminated literal.
         byte[] text = Encoding.UTF8.GetBytes(sql.TrimEnd('\0') + "\n");
@@ -96,4 +126,6 @@ internal sealed class StatementText
 
         return text.Append(Encoding.UTF8.GetString(sql[copied..])).ToString();
     }
+
+    private sealed record Parsed(string Sql, StatementText[] Statements);
 }

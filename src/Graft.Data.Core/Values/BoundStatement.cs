@@ -1,4 +1,3 @@
-using System.Globalization;
 using Graft.Sqlite;
 
 namespace Graft.Data;
@@ -65,20 +64,18 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         }
 
         var values = new List<SqlParameter>(text.Parameters.Count);
-        var bound = new Dictionary<string, SqlValue>(StringComparer.Ordinal);
-        foreach (string name in text.Parameters)
+        var bound = new SqlValue?[text.Parameters.Count];
+        for (int i = 0; i < bound.Length; i++)
         {
-            if (parameters.Find(name, text) is { } parameter)
-            {
-                bound[name] = parameter.ToSqlValue();
-            }
+            bound[i] = parameters.Find(text.Parameters[i], text)?.ToSqlValue();
         }
 
         // Numbered parameters are sent without names, and the cluster binds them by position.
         int unnamed = 0;
-        foreach (string name in text.Parameters.OrderBy(static each => NumberOf(each)))
+        foreach (int index in text.BindingOrder)
         {
-            if (bound.TryGetValue(name, out SqlValue value))
+            string name = text.Parameters[index];
+            if (bound[index] is { } value)
             {
                 if (text.IsNumbered)
                 {
@@ -95,7 +92,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
             }
             else
             {
-                IEnumerable<string> missing = text.Parameters.Where(each => !bound.ContainsKey(each));
+                IEnumerable<string> missing = text.Parameters.Where((_, i) => bound[i] is null);
                 throw new InvalidOperationException(
                     $"Must add values for the following parameters: {string.Join(", ", missing)}"
                 );
@@ -105,16 +102,12 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         return new BoundStatement(text, values);
     }
 
-    // Returns the number of a parameter such as ?2, or zero for a named parameter.
-    private static int NumberOf(string name) =>
-        name[0] == '?' && int.TryParse(name.AsSpan(1), CultureInfo.InvariantCulture, out int number) ? number : 0;
-
     // Parameter names are sent without their prefix.
     private static void Add(List<SqlParameter> values, string name, in SqlValue value, bool mayRepeat, ref int unnamed)
     {
         if (name[0] == '?')
         {
-            for (unnamed++; unnamed < NumberOf(name); unnamed++)
+            for (unnamed++; unnamed < StatementText.NumberOf(name); unnamed++)
             {
                 values.Add(new SqlParameter(null, SqlValue.Null));
             }
