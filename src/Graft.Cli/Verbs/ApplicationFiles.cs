@@ -1,14 +1,18 @@
+using Graft.Network;
 using Graft.Programs;
 using Graft.Storage;
 
 namespace Graft.Cli;
 
 /// <summary>
-/// Checks that the program and the scripts in the command of <c>graft run</c> still exist, and that the node could put
-/// the application's data in place.
+/// Checks that the program and the scripts in the command of <c>graft run</c> exist, and that the node could put the
+/// application's data in place.
 /// </summary>
-/// <remarks>A file that is missing at first, or that is replicated, may appear before the command runs.</remarks>
-internal sealed class ApplicationFiles
+/// <remarks>
+/// The command may change its directory first, so a file that was missing from the start is a problem only if another
+/// node has it. A replicated file appears before the command runs.
+/// </remarks>
+internal sealed class ApplicationFiles : IFactSource
 {
     // Other arguments may name files that come and go, such as a PID file or a log.
     private static readonly string[] ScriptExtensions =
@@ -28,36 +32,49 @@ internal sealed class ApplicationFiles
 
     private readonly ISystemCalls _calls;
     private readonly string? _program;
-    private readonly string[] _scripts;
+    private readonly string[] _files;
+    private readonly string[] _filesAtStart;
     private readonly string[] _directories;
 
     internal ApplicationFiles(ProgramOptions options, ISystemCalls calls)
     {
         _calls = calls;
-        _program = options.Command is [var name, ..] && Find(name, out _) is { } path && IsLocal(path) ? name : null;
-        _scripts =
+        _program = options.Command is [var name, ..] && IsLocal(name) ? name : null;
+
+        // The names are sent to other nodes, so leave out options and URLs, which may contain credentials.
+        _files =
         [
-            .. from argument in options.Command.Skip(1)
-            where ScriptExtensions.Contains(Path.GetExtension(argument)) && File.Exists(argument)
-            where IsLocal(Path.GetFullPath(argument))
-            select argument,
+            .. _program is null ? [] : new[] { _program },
+            .. from pair in options.Command.Zip(options.Command.Skip(1))
+            from word in pair.First == "-c" ? pair.Second.Split() : [pair.Second]
+            where ScriptExtensions.Contains(Path.GetExtension(word)) && IsLocal(word)
+            where !word.Contains('=', StringComparison.Ordinal) && !word.Contains("://", StringComparison.Ordinal)
+            select word,
         ];
 
+        _filesAtStart = Array.FindAll(_files, file => FindFault(file) is null);
         _directories =
         [
             .. options.Databases.Select(static each => Path.GetDirectoryName(each.RealPath)!),
             .. options.Roots.Select(static each => each.Path),
         ];
 
-        bool IsLocal(string file) => ProgramRoot.FindTreePath(options.Roots, file) is null;
+        bool IsLocal(string file) =>
+            (file == options.Command[0] && Path.GetFileName(file) == file)
+            || ProgramRoot.FindTreePath(options.Roots, Path.GetFullPath(file)) is null;
     }
 
-    /// <summary>Returns why the application can't start on this machine, or null.</summary>
-    internal string? FindProblem() =>
-        _program is not null && Find(_program, out string? problem) is null ? problem
-        : Array.Find(_scripts, static script => !File.Exists(script)) is { } missing
-            ? $"the application's file '{missing}' no longer exists"
-        : _directories.Select(FindDenial).FirstOrDefault(static denial => denial is not null);
+    public NodeVitals AddFacts(NodeVitals vitals)
+    {
+        ILookup<bool, string> exists = _files.ToLookup(file => FindFault(file) is null);
+        string? problem = _filesAtStart
+            .Select(FindFault)
+            .Concat(_directories.Select(FindDenial))
+            .FirstOrDefault(static fault => fault is not null);
+        vitals = CredentialFileRules.CommandFiles.Set(vitals, string.Join('\n', exists[true]));
+        vitals = CredentialFileRules.MissingCommandFiles.Set(vitals, string.Join('\n', exists[false]));
+        return CredentialFileRules.ApplicationProblem.Set(vitals, problem);
+    }
 
     // A directory that is missing is created in its parent.
     private string? FindDenial(string directory) =>
@@ -65,17 +82,21 @@ internal sealed class ApplicationFiles
             ? FindDenial(parent)
             : _calls.FindDenial(directory, SystemOpen.Directory);
 
-    private static string? Find(string program, out string? problem)
+    private string? FindFault(string file)
     {
+        if (file != _program)
+        {
+            return File.Exists(file) ? null : $"the application's file '{file}' no longer exists";
+        }
+
         try
         {
-            problem = null;
-            return ProgramMachine.Find(program, staying: false, RunVerb.Name).Path;
+            ProgramMachine.Find(file, staying: false, RunVerb.Name);
+            return null;
         }
         catch (Exception failure) when (failure is FailureException or IOException or UnauthorizedAccessException)
         {
-            problem = (failure as FailureException)?.Failure.Message ?? failure.Message;
-            return null;
+            return (failure as FailureException)?.Failure.Message ?? failure.Message;
         }
     }
 }

@@ -15,11 +15,7 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
 
     public NodeVitals AddFacts(NodeVitals vitals)
     {
-        if (_application?.FindProblem() is { } missing)
-        {
-            vitals = CredentialFileRules.ApplicationProblem.Set(vitals, missing);
-        }
-
+        vitals = _application?.AddFacts(vitals) ?? vitals;
         try
         {
             return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithCredentials(vitals, ReadNext());

@@ -11,6 +11,10 @@ internal static class CredentialFileRules
     internal static readonly Fact ConfigurationProblem = new("configuration-problem");
     internal static readonly Fact ApplicationProblem = new("application-problem");
 
+    // The program and the scripts in the command of graft run, one per line.
+    internal static readonly Fact CommandFiles = new("command-files");
+    internal static readonly Fact MissingCommandFiles = new("missing-command-files");
+
     // The PeerTrust with which the node would start.
     internal static readonly Fact SecretTrust = new("secret-trust");
     internal static readonly Fact CertificateTrust = new("certificate-trust");
@@ -42,7 +46,7 @@ internal static class CredentialFileRules
     internal static readonly ConditionKind Configuration = new(
         "configuration",
         HealthQuestion.Restart,
-        "A node's configuration file is invalid or names another data directory, or a program that it runs is gone.",
+        "A node's configuration file is invalid or names another data directory, or a program that it runs is missing.",
         "Correct the problem before you restart the node. Add a newer release's settings only after the upgrade."
     );
 
@@ -87,7 +91,7 @@ internal static class CredentialFileRules
             }
 
             // A running application may not need its files again, but no other node can take over without them.
-            if (ApplicationProblem.Text(vitals) is { } missing)
+            if ((ApplicationProblem.Text(vitals) ?? FindMissingFile(cluster, vitals)) is { } missing)
             {
                 Condition found = Unusable(Configuration, member, "application", missing);
                 yield return ProgramVerdict.StateOf(vitals) == ProgramState.Standby ? found.UnfitToLead(member) : found;
@@ -111,6 +115,14 @@ internal static class CredentialFileRules
             );
         }
     }
+
+    private static string? FindMissingFile(ClusterFacts cluster, NodeVitals vitals) =>
+        (
+            from file in MissingCommandFiles.Text(vitals)?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? []
+            from other in cluster.Reports
+            where CommandFiles.Text(other.Vitals)?.Split('\n').Contains(file) == true
+            select $"the command needs '{file}', which is present on {other.Member.Name} but not on this node"
+        ).FirstOrDefault();
 
     private static string? FindRejection(ClusterFacts cluster, Fact fact, string subject)
     {

@@ -112,7 +112,7 @@ public sealed class CredentialFileTests : IDisposable
         }
     }
 
-    private static bool CanRestart(params NodeVitals[] reports)
+    internal static bool CanRestart(params NodeVitals[] reports)
     {
         MembersView view = ReplicationProgressTests.View(1, 1);
         MemberFacts[] members =
