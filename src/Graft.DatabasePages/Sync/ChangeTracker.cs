@@ -259,7 +259,7 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
-            if (status.Kind != LocalKind.File || !_watches.Links.NeedsWatch(status))
+            if (status.Kind != LocalKind.File || !_watches.Links.NeedsWatch(path, status))
             {
                 return false;
             }

@@ -31,11 +31,13 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     internal void Bind(int watch, TreePath directory)
     {
         _awaitingBind = null;
-        if (watch >= 0)
+
+        // A bind mount shows a directory at a second path, but both paths get the same watch.
+        if (watch >= 0 && _paths.GetValueOrDefault(watch, directory) == directory)
         {
             _paths[watch] = directory;
         }
-        else if (watch == IFileWatcher.LimitReached)
+        else if (watch != IFileWatcher.Missing)
         {
             _unwatched.Add(directory);
         }

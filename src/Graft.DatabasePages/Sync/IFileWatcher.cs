@@ -17,6 +17,9 @@ internal interface IFileWatcher : IDisposable
 
     void Unwatch(int watch);
 
+    /// <summary>Returns whether something is mounted at a path, as of the last <see cref="Drain"/>.</summary>
+    bool IsMountPoint(TreePath path);
+
     /// <summary>Appends the events of all file operations that have returned.</summary>
     void Drain(List<FileEvent> events);
 }

@@ -43,8 +43,10 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
         }
     }
 
-    internal bool NeedsWatch(in LocalStatus status) =>
+    // The writes to a file that is a bind mount are reported to the directory of its source.
+    internal bool NeedsWatch(TreePath path, in LocalStatus status) =>
         status.Links > 1
+        || watcher.IsMountPoint(path)
         || _hints.ContainsKey(NumberOf(status.Inode))
         || (_inodes.Count > 0 && _inodes.ContainsKey(status.Inode));
 
@@ -97,6 +99,7 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
                     !_hints.TryGetValue(NumberOf(file.Inode), out long hinted)
                     || time.GetElapsedTime(hinted) > LinkTimeout
                 )
+                .Where(file => !file.Paths.Any(watcher.IsMountPoint))
                 .Select(static file => file with { Paths = [.. file.Paths] }),
         ];
     }

@@ -71,6 +71,8 @@ internal sealed class InotifyWatcher : IFileWatcher
 
     public void Unwatch(int watch) => FileCalls.RemoveWatch(_descriptor, watch);
 
+    public bool IsMountPoint(TreePath path) => _mounts.IsMountPoint(path);
+
     public void Drain(List<FileEvent> events)
     {
         // A read that leaves room for another event has emptied the queue.

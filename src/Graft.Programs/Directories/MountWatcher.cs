@@ -13,8 +13,13 @@ internal sealed class MountWatcher(Func<byte[], TreePath?> findTreePath) : IDisp
 {
     private readonly SafeFileHandle _table = File.OpenHandle(Mount.TablePath);
     private Mount[] _known = Mount.List();
+    private HashSet<TreePath>? _points;
 
     public void Dispose() => _table.Dispose();
+
+    /// <inheritdoc cref="IFileWatcher.IsMountPoint"/>
+    internal bool IsMountPoint(TreePath path) =>
+        (_points ??= [.. _known.Select(mount => findTreePath(mount.Point)).OfType<TreePath>()]).Contains(path);
 
     /// <inheritdoc cref="IFileWatcher.Drain"/>
     internal void Drain(List<FileEvent> events)
@@ -23,7 +28,7 @@ internal sealed class MountWatcher(Func<byte[], TreePath?> findTreePath) : IDisp
         {
             Mount[] current = Mount.List();
             events.AddRange(Compare(_known, current, findTreePath));
-            _known = current;
+            (_known, _points) = (current, null);
         }
     }
 

@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Graft.DatabasePages;
 using Graft.Supervisor;
+using Graft.Testing;
 using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Programs.Tests.Directories;
@@ -23,6 +25,37 @@ public sealed partial class ProgramDirectoriesTests
         await _first.CommitAsync();
 
         Assert.Equal("newer", ReadTree("file"));
+    }
+
+    [Theory]
+    [InlineData("../outside/file", "b/file", "b/file")]
+    [InlineData("a", "b", "a/file", "b/file")]
+    public async Task A_commit_waits_for_a_write_to_a_bind_mount(string source, string point, params string[] changed)
+    {
+        Array.ForEach(["../outside/file", "a/file", "b/file"], path => _first.Write(path, "old"));
+        Prerequisite.RequireProgram("mount");
+        bool isMounted = await TryRunAsync("mount", "--bind", _first[source], _first[point]);
+        Assert.SkipUnless(isMounted, "Only root mounts file systems.");
+        try
+        {
+            await _first.StartAsync();
+
+            _first.Write("b/file", "newer");
+            await _first.CommitAsync();
+
+            Assert.All(changed, path => Assert.Equal("newer", ReadTree(path)));
+        }
+        finally
+        {
+            await TryRunAsync("umount", "--lazy", _first[point]);
+        }
+
+        static async Task<bool> TryRunAsync(string program, params string[] arguments)
+        {
+            using Process process = Process.Start(program, arguments);
+            await process.WaitForExitAsync(CancellationToken.None);
+            return process.ExitCode == 0;
+        }
     }
 
     [Fact]

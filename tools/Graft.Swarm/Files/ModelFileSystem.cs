@@ -352,6 +352,8 @@ internal sealed class ModelFileSystem : ILocalTree
 
         public int Watch(ILocalFile file) => Watch(InodeOf(file));
 
+        public bool IsMountPoint(TreePath path) => false;
+
         public void Unwatch(int watch)
         {
             if (_watches.FirstOrDefault(pair => pair.Value == watch).Key is { } directory)
