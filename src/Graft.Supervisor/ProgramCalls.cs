@@ -225,7 +225,7 @@ internal sealed class ProgramCalls
 
     private void Flush(in Notification call, int descriptor)
     {
-        if (ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file))
+        if (TryExamine(call, descriptor, out FileStatus file))
         {
             bool isFound = _databases.TryFind(file.Identity, out int database, out FileRole role);
             if (!isFound || !_databases.IsPromoted(database))
@@ -326,9 +326,20 @@ internal sealed class ProgramCalls
     }
 
     // Finds the database of a descriptor. If there is none, this method responds to the call and returns false.
+    private bool TryExamine(in Notification call, int descriptor, out FileStatus file)
+    {
+        if (_tracker?.Examined is { } known && known.Descriptor == descriptor)
+        {
+            file = known.Status;
+            return true;
+        }
+
+        return ProcessFolder.TryExamine(call.Process, descriptor, out file);
+    }
+
     private bool TryFind(in Notification call, int descriptor, out int database, out FileRole role)
     {
-        bool isVisible = ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file);
+        bool isVisible = TryExamine(call, descriptor, out FileStatus file);
 
         // A process may have opened a database before it became hidden, or inherited the descriptor.
         bool isHidden = !isVisible && Linux.Error != Linux.NoEntry && _held.WasIssued(descriptor);

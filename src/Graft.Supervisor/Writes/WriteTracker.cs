@@ -45,6 +45,9 @@ internal sealed class WriteTracker : IDisposable
     /// <summary>The calls that were held, and must now be handled again.</summary>
     internal Queue<Notification> Released { get; } = [];
 
+    /// <summary>The file that <see cref="TryHandle"/> has examined for the current call, if any.</summary>
+    internal (int Descriptor, FileStatus Status)? Examined { get; private set; }
+
     /// <summary>How soon <see cref="Poll"/> must run.</summary>
     internal int PollMilliseconds =>
         _pause.HasRequests ? 1
@@ -101,6 +104,7 @@ internal sealed class WriteTracker : IDisposable
     /// <summary>Examines every call first. Returns true if the call was answered or is being held.</summary>
     internal bool TryHandle(in Notification call)
     {
+        Examined = null;
         _running.OnCall(call);
         if (_pause.IsPaused)
         {
@@ -278,7 +282,13 @@ internal sealed class WriteTracker : IDisposable
     {
         const ulong Writable = 2;
         int descriptor = unchecked((int)argument);
-        if (FindFile(call.Process, descriptor, out FileStatus status) is not { } file)
+        if (!ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus status))
+        {
+            return false;
+        }
+
+        Examined = (descriptor, status);
+        if (FindFile(call.Process, descriptor, status) is not { } file)
         {
             return false;
         }
@@ -323,9 +333,8 @@ internal sealed class WriteTracker : IDisposable
         return false;
     }
 
-    private WrittenFile? FindFile(int thread, int descriptor, out FileStatus status) =>
-        ProcessFolder.TryExamine(thread, descriptor, out status)
-        && status is { Kind: FileKind.Regular, LinkCount: > 0 }
+    private WrittenFile? FindFile(int thread, int descriptor, in FileStatus status) =>
+        status is { Kind: FileKind.Regular, LinkCount: > 0 }
         && !(_databases.TryFind(status.Identity, out int database, out _) && _databases.IsPromoted(database))
         && (
             _files.Find(status.Identity) is not null
