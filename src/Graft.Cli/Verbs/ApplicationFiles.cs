@@ -1,3 +1,4 @@
+using System.Buffers;
 using Graft.Network;
 using Graft.Programs;
 using Graft.Storage;
@@ -30,51 +31,56 @@ internal sealed class ApplicationFiles : IFactSource
         ".jar",
     ];
 
+    private static readonly SearchValues<char> NotInPaths = SearchValues.Create("=: \n");
+
     private readonly ISystemCalls _calls;
-    private readonly string? _program;
+    private readonly ProgramOptions _options;
     private readonly string[] _files;
     private readonly string[] _filesAtStart;
     private readonly string[] _directories;
 
     internal ApplicationFiles(ProgramOptions options, ISystemCalls calls)
     {
-        _calls = calls;
-        _program = options.Command is [var name, ..] && IsLocal(name) ? name : null;
+        (_calls, _options) = (calls, options);
 
-        // The names are sent to other nodes, so leave out options and URLs, which may contain credentials.
+        // The names are sent to other nodes, so leave out arguments that may contain credentials.
         _files =
         [
-            .. _program is null ? [] : new[] { _program },
+            .. options.Command.Take(1),
             .. from pair in options.Command.Zip(options.Command.Skip(1))
-            from word in pair.First == "-c" ? pair.Second.Split() : [pair.Second]
-            where ScriptExtensions.Contains(Path.GetExtension(word)) && IsLocal(word)
-            where !word.Contains('=', StringComparison.Ordinal) && !word.Contains("://", StringComparison.Ordinal)
+            from word in pair.First is ['-', .., 'c'] ? SplitFirstCommand(pair.Second) : [pair.Second]
+            where ScriptExtensions.Contains(Path.GetExtension(word))
+            where File.Exists(word) || !(word.StartsWith('-') || word.AsSpan().ContainsAny(NotInPaths))
             select word,
         ];
 
-        _filesAtStart = Array.FindAll(_files, file => FindFault(file) is null);
+        _filesAtStart = Array.FindAll(_files, IsPresent);
         _directories =
         [
             .. options.Databases.Select(static each => Path.GetDirectoryName(each.RealPath)!),
             .. options.Roots.Select(static each => each.Path),
         ];
-
-        bool IsLocal(string file) =>
-            (file == options.Command[0] && Path.GetFileName(file) == file)
-            || ProgramRoot.FindTreePath(options.Roots, Path.GetFullPath(file)) is null;
     }
 
     public NodeVitals AddFacts(NodeVitals vitals)
     {
-        ILookup<bool, string> exists = _files.ToLookup(file => FindFault(file) is null);
+        string[] present = Array.FindAll(_files, IsPresent);
+        string[] missing = Array.FindAll(_files, file => Find(file).Path is null);
         string? problem = _filesAtStart
-            .Select(FindFault)
+            .Select(file => Find(file).Problem)
             .Concat(_directories.Select(FindDenial))
-            .FirstOrDefault(static fault => fault is not null);
-        vitals = CredentialFileRules.CommandFiles.Set(vitals, string.Join('\n', exists[true]));
-        vitals = CredentialFileRules.MissingCommandFiles.Set(vitals, string.Join('\n', exists[false]));
+            .FirstOrDefault(static found => found is not null);
+        vitals = CredentialFileRules.CommandFiles.Set(vitals, string.Join('\n', present));
+        vitals = CredentialFileRules.MissingCommandFiles.Set(vitals, string.Join('\n', missing));
         return CredentialFileRules.ApplicationProblem.Set(vitals, problem);
     }
+
+    // The first command of a shell script may generate the files of the later ones.
+    private static string[] SplitFirstCommand(string script) => script.Split(['&', ';', '|', '\n'])[0].Split();
+
+    // Returns whether a file exists outside the replicated directories.
+    private bool IsPresent(string file) =>
+        Find(file).Path is { } path && ProgramRoot.FindTreePath(_options.Roots, path) is null;
 
     // A directory that is missing is created in its parent.
     private string? FindDenial(string directory) =>
@@ -82,21 +88,17 @@ internal sealed class ApplicationFiles : IFactSource
             ? FindDenial(parent)
             : _calls.FindDenial(directory, SystemOpen.Directory);
 
-    private string? FindFault(string file)
+    private (string? Path, string? Problem) Find(string file)
     {
-        if (file != _program)
-        {
-            return File.Exists(file) ? null : $"the application's file '{file}' no longer exists";
-        }
-
         try
         {
-            ProgramMachine.Find(file, staying: false, RunVerb.Name);
-            return null;
+            return file == _options.Command[0] ? (ProgramMachine.Find(file, staying: false, RunVerb.Name).Path, null)
+                : File.Exists(file) ? (Path.GetFullPath(file), null)
+                : (null, $"the application's file '{file}' no longer exists");
         }
         catch (Exception failure) when (failure is FailureException or IOException or UnauthorizedAccessException)
         {
-            return (failure as FailureException)?.Failure.Message ?? failure.Message;
+            return (null, (failure as FailureException)?.Failure.Message ?? failure.Message);
         }
     }
 }

@@ -46,7 +46,8 @@ public sealed class ApplicationFilesTests : IDisposable
     [Theory]
     [InlineData("FILE", false)]
     [InlineData("sh|FILE", false)]
-    [InlineData("sh|-c|exec sh FILE --serve", false)]
+    [InlineData("sh|-lc|exec sh FILE --serve", false)]
+    [InlineData("sh|-c|make && sh FILE", true)]
     [InlineData("sh|--log=FILE", true)]
     public void A_standby_needs_the_files_that_the_active_node_has(string command, bool canRestart)
     {
