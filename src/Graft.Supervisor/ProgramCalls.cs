@@ -325,7 +325,6 @@ internal sealed class ProgramCalls
         }
     }
 
-    // Finds the database of a descriptor. If there is none, this method responds to the call and returns false.
     private bool TryExamine(in Notification call, int descriptor, out FileStatus file)
     {
         if (_tracker?.Examined is { } known && known.Descriptor == descriptor)
@@ -337,6 +336,7 @@ internal sealed class ProgramCalls
         return ProcessFolder.TryExamine(call.Process, descriptor, out file);
     }
 
+    // Finds the database of a descriptor. If there is none, this method responds to the call and returns false.
     private bool TryFind(in Notification call, int descriptor, out int database, out FileRole role)
     {
         bool isVisible = TryExamine(call, descriptor, out FileStatus file);
