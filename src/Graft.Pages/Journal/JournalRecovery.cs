@@ -162,8 +162,8 @@ internal sealed class JournalRecovery(
             Mention(file.Generation, file.PageSize);
         }
 
-        (segment.Length, segment.LastState) = (reader.End, state);
-        _last = new CommitPoint(segment, reader.End, reader.Checksum, segment.Frames.Count, state, Position: 0);
+        (segment.Length, segment.LastState, segment.Expected) = (reader.End, state, new(reader.Start, reader.Checksum));
+        _last = new CommitPoint(segment, reader.End, segment.Expected, segment.Frames.Count, state, Position: 0);
     }
 
     private Generation Mention(ulong number, int pageSize)

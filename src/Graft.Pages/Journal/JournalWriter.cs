@@ -13,6 +13,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
     private ulong _checksum = committed.Checksum;
     private long _writebackOffset = committed.Length;
     private long _headBytes;
+    private long _lastRecordStart;
 
     /// <summary>The builder of the next record.</summary>
     internal RecordBuilder Record { get; } = new();
@@ -60,6 +61,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
         {
             Length = head.Length,
             LastState = previous.State,
+            Expected = new RecordMark(0, checksum),
         };
         try
         {
@@ -72,7 +74,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
             throw;
         }
 
-        return new CommitPoint(segment, head.Length, checksum, 0, previous.State, previous.Position + head.Length);
+        return new(segment, head.Length, segment.Expected, 0, previous.State, previous.Position + head.Length);
     }
 
     /// <summary>Writes <see cref="Record"/> and a body with one call, waiting for space if necessary.</summary>
@@ -94,6 +96,7 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
             }
         }
 
+        _lastRecordStart = segment.Length;
         segment.Length += _pieces[0].Length + body.Length;
         if (segment.Length - _writebackOffset >= WritebackBytes)
         {
@@ -109,7 +112,8 @@ internal sealed class JournalWriter(StoreDirectory directory, JournalIndex index
     internal void MarkCommitted(StoreState state)
     {
         (Active.LastState, _writebackOffset) = (state, Active.Length);
-        Publish(new(Active, Active.Length, _checksum, Active.Frames.Count, state, _committed.Position + SpilledBytes));
+        var record = new RecordMark(_lastRecordStart, _checksum);
+        Publish(new(Active, Active.Length, record, Active.Frames.Count, state, _committed.Position + SpilledBytes));
     }
 
     /// <summary>Removes the records and frames after the last commit.</summary>

@@ -44,6 +44,9 @@ internal sealed class Segment(uint number, IDiskFile file) : IDisposable
     /// <summary>The file's status at the last check for changes by other processes.</summary>
     internal InodeStatus? LastSeen { get; set; }
 
+    /// <summary>A committed record that the next such check expects to find.</summary>
+    internal RecordMark Expected { get; set; }
+
     internal bool IsClosed => _isClosed;
 
     public void Dispose()

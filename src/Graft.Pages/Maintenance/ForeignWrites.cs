@@ -30,15 +30,35 @@ internal sealed class ForeignWrites(StoreParts parts)
             {
                 long length = segment == last.Segment ? last.Length : segment.Length;
                 RequireLength(segment.File, found, length, StoreNames.Segment(segment.Number));
+                if (found != segment.LastSeen)
+                {
+                    RequireExpectedRecord(segment);
+                }
 
                 // The writer only appends. After a rollback, the verification is unnecessary but harmless.
                 isSuspect |=
                     segment.LastSeen is { } seen && seen.Bytes == found.Bytes && seen.Modified != found.Modified;
                 segment.LastSeen = found;
+                segment.Expected = segment == last.Segment ? last.Record : segment.Expected;
             }
         }
 
         return isSuspect;
+    }
+
+    // An append hides earlier damage from the file's status: it sets the timestamp, and after a truncation it restores
+    // the length and leaves zeros in the gap (lseek(2)).
+    private void RequireExpectedRecord(Segment segment)
+    {
+        Span<byte> header = stackalloc byte[RecordHeader.Bytes];
+        if (
+            !segment.File.TryReadFully(header, segment.Expected.Start)
+            || RecordHeader.Read(header).Checksum != segment.Expected.Checksum
+        )
+        {
+            string path = parts.Directory.PathOf(StoreNames.Segment(segment.Number));
+            throw parts.Health.GiveUp($"{path} was truncated or overwritten.");
+        }
     }
 
     // A network file system may report an outdated length, so a read decides.

@@ -46,6 +46,33 @@ public sealed class ForeignWriteTests : IDisposable
         Assert.Contains(Path.GetFileName(path), store.Failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(0, true)]
+    [InlineData(3000, false)]
+    [InlineData(3000, true)]
+    public void A_commit_does_not_hide_that_the_journal_was_truncated_or_overwritten(int keptBytes, bool overwrites)
+    {
+        Prerequisite.RequireLinuxX64();
+
+        // Without a thread, the store checks its files only after each commit.
+        using PageStore store = Open(new PageStoreOptions { Inline = true });
+        Commit(store, pages: 8, fill: 1);
+        Commit(store, pages: 8, fill: 2);
+        string path = Directory.GetFiles(Path.Join(_root.FullName, "pages"), "journal-*").Single();
+        using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            long length = file.Length;
+            file.SetLength(keptBytes);
+            file.SetLength(overwrites ? length : keptBytes);
+        }
+
+        PageStoreException failure = Assert.Throws<PageStoreException>(() => Commit(store, pages: 8, fill: 3));
+
+        Assert.True(failure.IsStateLost);
+        Assert.Contains(Path.GetFileName(path), failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Its_own_folds_and_rollbacks_and_a_new_timestamp_are_no_damage()
     {
