@@ -236,6 +236,15 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
+    /// <inheritdoc cref="DirectoryWatches.ListUnwatched"/>
+    internal TreePath[] ListUnwatched(UnwatchedCause cause)
+    {
+        lock (_gate)
+        {
+            return _watches.ListUnwatched(cause);
+        }
+    }
+
     /// <summary>Watches a directory that is about to be listed.</summary>
     /// <returns>False if the directory may have moved since the last take, so that another scan will follow.</returns>
     internal bool TryWatch(TreePath directory, out bool isUnwatched)

@@ -67,6 +67,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="ChangeTracker.HasDeferredDeletions"/>
     internal bool HasDeferredDeletions => _tracker.HasDeferredDeletions;
 
+    /// <inheritdoc cref="DirectoryWatches.ListUnwatched"/>
+    internal TreePath[] ListUnwatched(UnwatchedCause cause) => _tracker.ListUnwatched(cause);
+
     /// <inheritdoc cref="ChangeTracker.SettledNs"/>
     internal long SettledNs => _tracker.SettledNs;
 

@@ -7,7 +7,7 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
 
     // The topmost directories for which no watch was available. Nothing below them is watched either, because the
     // rename of a watched directory would go unnoticed there.
-    private readonly HashSet<TreePath> _unwatched = [];
+    private readonly Dictionary<TreePath, UnwatchedCause> _unwatched = [];
 
     // A moved directory keeps its watch (inotify_add_watch(2)), and the event of the move may arrive before Bind.
     private int? _awaitingBind;
@@ -15,6 +15,10 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     internal LinkedFiles Links { get; } = new(watcher, time);
 
     internal bool HasUnwatched => _unwatched.Count > 0;
+
+    /// <summary>Returns the topmost directories that have no watch for a given reason.</summary>
+    internal TreePath[] ListUnwatched(UnwatchedCause cause) =>
+        [.. from each in _unwatched where each.Value == cause select each.Key];
 
     public void Dispose() => watcher.Dispose();
 
@@ -39,7 +43,7 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
         }
         else if (watch != IFileWatcher.Missing)
         {
-            _unwatched.Add(directory);
+            _unwatched[directory] = watch >= 0 ? UnwatchedCause.SecondPath : UnwatchedCause.WatchLimit;
         }
     }
 
@@ -47,7 +51,7 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     {
         for (; HasUnwatched && !path.IsEmpty; path = path.Parent)
         {
-            if (_unwatched.Contains(path))
+            if (_unwatched.ContainsKey(path))
             {
                 return true;
             }
@@ -59,7 +63,7 @@ internal sealed class DirectoryWatches(IFileWatcher watcher, TimeProvider time) 
     /// <summary>Returns the directories that must be scanned again, which also retries their watches.</summary>
     internal TreePath[] TakeUnwatched()
     {
-        TreePath[] directories = [.. _unwatched];
+        TreePath[] directories = [.. _unwatched.Keys];
         _unwatched.Clear();
         return directories;
     }

@@ -249,11 +249,13 @@ internal sealed class SyncRound
         _tracker.Remounted is { } mount ? $"A file system was mounted or unmounted at {_context.Local.Describe(mount)}."
         : _reader.Failure is { } failure
             ? $"{failure.Message} Make the file readable for Graft, delete it, or skip it with --exclude."
-        : unwatched is { } directory
-            ? $"Could not replicate {_context.Local.Describe(directory)}. The limit on inotify watches was "
-                + "reached, and the directory changes faster than Graft can scan it. Raise the limit with sysctl "
-                + "fs.inotify.max_user_watches, or skip the directory with --exclude."
-        : null;
+        : unwatched is not { } directory ? null
+        : _tracker.ListUnwatched(UnwatchedCause.SecondPath).Any(path => directory.IsAtOrBelow(path))
+            ? $"Could not replicate {_context.Local.Describe(directory)}. A bind mount shows the directory at two "
+                + "replicated paths, and it changes faster than Graft can scan it. Skip one path with --exclude."
+        : $"Could not replicate {_context.Local.Describe(directory)}. The limit on inotify watches was "
+            + "reached, and the directory changes faster than Graft can scan it. Raise the limit with sysctl "
+            + "fs.inotify.max_user_watches, or skip the directory with --exclude.";
 
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)

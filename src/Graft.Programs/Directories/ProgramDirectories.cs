@@ -172,9 +172,13 @@ internal sealed class ProgramDirectories : IDisposable
     {
         (int setAside, string[] notes) = _aside.Describe();
         DirectorySync? sync = _run?.Sync;
-        string unwatched = sync is { HasUnwatched: true }
+        string unwatched = sync?.ListUnwatched(UnwatchedCause.WatchLimit) is [_, ..]
             ? "The limit on inotify watches was reached, so commits are slow: each one must scan the directories "
                 + "that have no watch. Raise the limit with sysctl fs.inotify.max_user_watches."
+            : "";
+        string mounted = sync?.ListUnwatched(UnwatchedCause.SecondPath) is [var path, ..]
+            ? $"A bind mount shows {_local.Describe(path)} at another replicated path too, so commits are slow: each "
+                + "one must scan that directory. Skip one of the paths with --exclude."
             : "";
         string links = sync is { HasUnwatchedLinks: true } ? DirectoryRun.UnwatchedLinks : "";
         string skipped = sync?.Skipped.Take(SkippedNamesMax).Select(_local.Describe).ToArray() is [_, ..] special
@@ -184,10 +188,10 @@ internal sealed class ProgramDirectories : IDisposable
         return new DirectoryStatus(
             sync?.CountPendingBytes() ?? 0,
             setAside,
-            sync?.Problem ?? "",
+            sync?.Problem ?? _mirrorFailure,
             string.Join(
                 '\n',
-                ((string[])[_mirrorFailure, .. notes, unwatched, links, skipped]).Where(static note => note.Length > 0)
+                ((string[])[.. notes, unwatched, mounted, links, skipped]).Where(static note => note.Length > 0)
             )
         );
     }
@@ -410,7 +414,7 @@ internal sealed class ProgramDirectories : IDisposable
             {
                 string message =
                     "This machine can't update its copy of the application's directories, so it can't run the "
-                    + $"application. {exception.Message}";
+                    + $"application. {exception.Message.TrimEnd('.')}. Correct this, or skip the file with --exclude.";
                 if (message != _mirrorFailure)
                 {
                     Log.Warns(_logger, _mirrorFailure = message);
@@ -508,6 +512,6 @@ internal sealed class ProgramDirectories : IDisposable
 /// <summary>The state of the replicated directories on one machine.</summary>
 /// <param name="PendingBytes">An estimate of the changes that aren't replicated yet.</param>
 /// <param name="SetAside">The number of places with files that were changed outside of Graft.</param>
-/// <param name="Problem">Why commits fail, and what to do. Empty if they don't.</param>
+/// <param name="Problem">Why commits or updates of a standby's copy fail, and what to do. Usually empty.</param>
 /// <param name="Notes">Warnings for the operator, one per line.</param>
 internal readonly record struct DirectoryStatus(long PendingBytes, int SetAside, string Problem, string Notes);

@@ -44,18 +44,48 @@ public sealed partial class ProgramDirectoriesTests
             await _first.CommitAsync();
 
             Assert.All(changed, path => Assert.Equal("newer", ReadTree(path)));
+            string notes = await Poll.UntilAsync(
+                () => Task.FromResult(_first.Directories.Describe().Notes),
+                found => changed.Length == 1 || found.Length > 0
+            );
+            Assert.Equal(changed.Length > 1, notes.Contains("A bind mount shows", StringComparison.Ordinal));
+            Assert.DoesNotContain("inotify", notes, StringComparison.Ordinal);
         }
         finally
         {
             await TryRunAsync("umount", "--lazy", _first[point]);
         }
+    }
 
-        static async Task<bool> TryRunAsync(string program, params string[] arguments)
+    [Fact]
+    public async Task A_standby_reports_a_problem_until_it_can_update_its_copy()
+    {
+        Array.ForEach(["../outside", "file"], path => _second.Write(path, "old"));
+        Prerequisite.RequireProgram("mount");
+        bool isMounted = await TryRunAsync("mount", "--bind", _second["../outside"], _second["file"]);
+        Assert.SkipUnless(isMounted, "Only root mounts file systems.");
+        _first.Write("file", "newer");
+        await _first.StartAsync();
+        using var stop = new CancellationTokenSource();
+
+        Task mirror = _second.Directories.MirrorAsync(static _ => default, stop.Token);
+
+        try
         {
-            using Process process = Process.Start(program, arguments);
-            await process.WaitForExitAsync(CancellationToken.None);
-            return process.ExitCode == 0;
+            await Poll.UntilAsync(() => $"{_second.Directories.Describe()}".Contains("busy", StringComparison.Ordinal));
+            Assert.Contains(_second["file"], _second.Directories.Describe().Problem, StringComparison.Ordinal);
         }
+        finally
+        {
+            await TryRunAsync("umount", "--lazy", _second["file"]);
+        }
+
+        await Poll.UntilAsync(() => _second.Directories.Describe().Problem.Length == 0);
+        await stop.CancelAsync();
+        await mirror.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
+        Assert.Equal("newer", _second.Read("file"));
     }
 
     [Fact]
@@ -278,5 +308,12 @@ public sealed partial class ProgramDirectoriesTests
         nint result = Linux.Call(SystemCall.Link, source, target);
         Array.ForEach([source, target], Marshal.FreeCoTaskMem);
         Assert.Equal(0, result);
+    }
+
+    private static async Task<bool> TryRunAsync(string program, params string[] arguments)
+    {
+        using Process process = Process.Start(program, arguments);
+        await process.WaitForExitAsync(CancellationToken.None);
+        return process.ExitCode == 0;
     }
 }
