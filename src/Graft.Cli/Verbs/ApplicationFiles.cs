@@ -54,7 +54,7 @@ internal sealed class ApplicationFiles : IFactSource
             select word,
         ];
 
-        _filesAtStart = Array.FindAll(_files, IsPresent);
+        _filesAtStart = Array.FindAll(_files, file => IsLocal(Find(file).Path));
         _directories =
         [
             .. options.Databases.Select(static each => Path.GetDirectoryName(each.RealPath)!),
@@ -64,10 +64,13 @@ internal sealed class ApplicationFiles : IFactSource
 
     public NodeVitals AddFacts(NodeVitals vitals)
     {
-        string[] present = Array.FindAll(_files, IsPresent);
-        string[] missing = Array.FindAll(_files, file => Find(file).Path is null);
+        Dictionary<string, (string? Path, string? Problem)> lookups = _files
+            .Distinct(StringComparer.Ordinal)
+            .ToDictionary(static file => file, Find, StringComparer.Ordinal);
+        string[] present = Array.FindAll(_files, file => IsLocal(lookups[file].Path));
+        string[] missing = Array.FindAll(_files, file => lookups[file].Path is null);
         string? problem = _filesAtStart
-            .Select(file => Find(file).Problem)
+            .Select(file => lookups[file].Problem)
             .Concat(_directories.Select(FindDenial))
             .FirstOrDefault(static found => found is not null);
         vitals = CredentialFileRules.CommandFiles.Set(vitals, string.Join('\n', present));
@@ -78,9 +81,8 @@ internal sealed class ApplicationFiles : IFactSource
     // The first command of a shell script may generate the files of the later ones.
     private static string[] SplitFirstCommand(string script) => script.Split(['&', ';', '|', '\n'])[0].Split();
 
-    // Returns whether a file exists outside the replicated directories.
-    private bool IsPresent(string file) =>
-        Find(file).Path is { } path && ProgramRoot.FindTreePath(_options.Roots, path) is null;
+    // Returns whether a file was found outside the replicated directories.
+    private bool IsLocal(string? path) => path is not null && ProgramRoot.FindTreePath(_options.Roots, path) is null;
 
     // A directory that is missing is created in its parent.
     private string? FindDenial(string directory) =>

@@ -93,7 +93,12 @@ internal static class CredentialFileRules
             // A running application may not need its files again, but no other node can take over without them.
             if ((ApplicationProblem.Text(vitals) ?? FindMissingFile(cluster, vitals)) is { } missing)
             {
-                Condition found = Unusable(Configuration, member, "application", missing);
+                Condition found = Configuration
+                    .Failing(
+                        $"{member.Name} couldn't start the application",
+                        $"{missing.TrimEnd('.')}. Correct this before a failover or a restart"
+                    )
+                    .On(member);
                 yield return ProgramVerdict.StateOf(vitals) == ProgramState.Standby ? found.UnfitToLead(member) : found;
             }
         }

@@ -112,6 +112,16 @@ public sealed class CredentialFileTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_configuration_that_could_not_be_checked_does_not_pass()
+    {
+        NodeVitals intact = new();
+
+        NodeVitals unknown = CredentialFileRules.ConfigurationProblem.SetUnknown(intact, "Too many open files");
+
+        Assert.Equal((true, false), (CanRestart(intact, intact, intact), CanRestart(unknown, intact, intact)));
+    }
+
     internal static bool CanRestart(params NodeVitals[] reports)
     {
         MembersView view = ReplicationProgressTests.View(1, 1);
