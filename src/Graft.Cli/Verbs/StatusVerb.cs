@@ -68,15 +68,15 @@ internal static class StatusVerb
                 throw Failure.Usage("--wait requires --check or --can-restart, without --watch");
             }
 
+            await using var connection = new Connection(run);
             if (run.Typed.GetValue(watch))
             {
                 TimeSpan pause = run.Typed.GetValue(interval) is { } typed
                     ? Invocation.ReadDuration(typed, "--interval")
                     : TimeSpan.FromSeconds(1);
-                return await WatchAsync(run, new Connection(run), pause, cancellation);
+                return await WatchAsync(run, connection, pause, cancellation);
             }
 
-            var connection = new Connection(run);
             if (!isCheck && !isRestart)
             {
                 return await ShowAsync(run, connection, cancellation);
