@@ -9,6 +9,7 @@ public sealed class ScriptTests
     private static readonly string[] Folders = [".", "eng", "eng/platforms", "deploy", ".ci"];
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Shellcheck_has_nothing_to_say()
     {
         Prerequisite.RequireProgram("shellcheck");

@@ -11,6 +11,7 @@ public sealed class ExtremeFileTests : IDisposable
     public void Dispose() => File.Delete(_path);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Generated_csv_and_json_files_are_read_or_rejected()
     {
         foreach (int seed in Seeds(150))
@@ -57,6 +58,7 @@ public sealed class ExtremeFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_shell_script_that_reads_itself_ends_with_an_error()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

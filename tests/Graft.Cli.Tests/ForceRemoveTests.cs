@@ -7,6 +7,7 @@ using Graft.Tests;
 namespace Graft.Cli.Tests;
 
 /// <summary>Recovers two survivors of four nodes that have both groups of <c>graft run</c>.</summary>
+[Trait("Tier", "All")]
 public sealed class ForceRemoveTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;

@@ -11,6 +11,7 @@ public sealed class ForeignKeyChecksTests
         + "INSERT INTO author VALUES (1), (2); INSERT INTO book VALUES (1), (2), (2), (NULL)";
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Doctor_reports_missing_tables_orphaned_rows_and_invalid_keys()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

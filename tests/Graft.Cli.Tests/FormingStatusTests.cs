@@ -6,6 +6,7 @@ namespace Graft.Cli.Tests;
 public sealed class FormingStatusTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(4)] // A server's list has the node itself under another name, as in the Kubernetes manifests.
     public void Status_fails_without_a_majority_of_the_peers_and_warns_until_all_have_joined(int listed) =>

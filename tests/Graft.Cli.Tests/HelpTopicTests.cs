@@ -74,6 +74,7 @@ public sealed class HelpTopicTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("latency", "benchmarks")]
     [InlineData("throughput", "benchmarks")]
     [InlineData("authentication", "security")]

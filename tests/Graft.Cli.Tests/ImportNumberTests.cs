@@ -13,6 +13,7 @@ public sealed class ImportNumberTests : IDisposable
     public void Dispose() => File.Delete(_path);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         ',',
         "99.5|N/A|305.1",

@@ -8,6 +8,7 @@ namespace Graft.Cli.Tests;
 /// <remarks>
 /// Regenerate the page with <c>GRAFT_REWRITE=1 ./test --filter-class '*OptionsPageTests'</c>, then review the diff.
 /// </remarks>
+[Trait("Tier", "All")]
 public sealed class OptionsPageTests
 {
     private static readonly string[] OfNodes =

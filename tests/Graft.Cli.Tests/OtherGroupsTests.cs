@@ -47,6 +47,7 @@ public sealed class OtherGroupsTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Demote_promote_and_stop_change_every_group() =>
         Play(async () =>
         {

@@ -78,6 +78,7 @@ public sealed class ParsingTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_flag_is_never_taken_for_the_value_of_the_one_before_it()
     {
         RootCommand root = GraftTree.Build(new Globals(), new TestTerminal().Terminal);

@@ -11,6 +11,7 @@ using Graft.Tests;
 namespace Graft.Cli.Tests;
 
 /// <summary>Opens files that released versions wrote. <c>tests/Releases/README.md</c> describes them.</summary>
+[Trait("Tier", "All")]
 public sealed class ReleasedDataTests : IDisposable
 {
     private const string People = "SELECT * FROM people";

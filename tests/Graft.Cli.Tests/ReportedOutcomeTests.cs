@@ -15,6 +15,7 @@ public sealed class ReportedOutcomeTests : IDisposable
 
     // Both files are larger than a batch. The second is also too large for one request, and is uploaded.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(7, 7)]
     [InlineData(12, 6)]
     public async Task A_dump_with_a_bad_statement_is_not_partly_imported(int rows, int exitCode)

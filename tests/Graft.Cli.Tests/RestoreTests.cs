@@ -88,6 +88,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_database_whose_schema_is_damaged_is_replaced_without_a_safety_copy()
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -183,6 +184,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_clusters_reason_for_a_rejection_is_reported()
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;

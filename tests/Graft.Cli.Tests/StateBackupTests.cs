@@ -17,6 +17,7 @@ public sealed class StateBackupTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_embedded_node_with_a_secret_is_backed_up_and_restored()
     {
         string secret = PathOf("secret");

@@ -4,6 +4,7 @@ using Graft.Tests;
 namespace Graft.Client.Tests;
 
 /// <summary>Tests the client's guarantees while connections and leaders fail at seeded random times.</summary>
+[Trait("Tier", "All")]
 public sealed class FaultTests
 {
     private static readonly string[] Names = ["a", "b", "c"];

@@ -130,6 +130,7 @@ public sealed class WriteTests
 
     /// <summary>A client's first write has its own id. Later writes use the sequence numbers of a session.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(2)]
     public void A_cancelled_write_is_settled_before_its_call_ends(int writesBefore) =>
@@ -375,6 +376,7 @@ public sealed class WriteTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Writes_beyond_the_session_window_are_queued() =>
         MemoryCluster.Play(async world =>
         {
@@ -430,6 +432,7 @@ public sealed class WriteTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Overload_is_retried_and_reported_only_at_the_deadline() =>
         MemoryCluster.Play(async world =>
         {

@@ -7,6 +7,7 @@ namespace Graft.Coordination.Tests;
 /// Runs quick, slow, failing and hanging jobs while nodes are killed, partitioned, or restarted with an application
 /// that lacks some jobs.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class JobChaosTests
 {
     private const int Disturbances = 12;

@@ -41,6 +41,7 @@ public sealed class LeaderServiceTests
 
     /// <summary>The group may be active or quiesced, and the connections may be reset or just drop traffic.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, false)]
     [InlineData(1, true)]
     [InlineData(30, false)]

@@ -9,6 +9,7 @@ public sealed class ScheduleTests
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -191,6 +192,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_run_that_does_not_end_holds_up_no_other_job() =>
         MemoryCluster.Play(async world =>
         {
@@ -237,6 +239,7 @@ public sealed class ScheduleTests
 
     /// <summary>Neither the due times in between nor an interrupted run are made up for.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_job_that_is_removed_and_added_again_starts_fresh(bool wasRunning) =>
@@ -289,6 +292,7 @@ public sealed class ScheduleTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_job_runs_on_a_node_that_defines_it() =>
         MemoryCluster.Play(async world =>
         {

@@ -6,6 +6,7 @@ namespace Graft.Coordination.Tests;
 public sealed class UpkeepTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void The_leader_advances_log_time_at_a_deadline() =>
         MemoryCluster.Play(async world =>
         {

@@ -29,6 +29,7 @@ public sealed class CancellationTests(SharedServer server)
 
     /// <summary>A retry would take just as long, so the error is not transient.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public void A_query_that_takes_too_long_is_not_repeated()
     {
         using GraftConnection connection = server.Open("Default Timeout=1");
@@ -67,6 +68,7 @@ public sealed class CancellationTests(SharedServer server)
     /// A write's rows arrive after it has taken effect. In a transaction, the next commit would keep the write.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, 100_000)]
     [InlineData(true, 100_000)]
     [InlineData(false, 3)]

@@ -5,6 +5,7 @@ using Graft.TestServer;
 namespace Graft.Data.Tests;
 
 /// <summary>Concurrent read-modify-write transactions all commit without a retry, as they do on a local file.</summary>
+[Trait("Tier", "All")]
 public sealed class ConcurrentTransactionTests
 {
     private const string Schema = "CREATE TABLE t AS SELECT 0 AS n";

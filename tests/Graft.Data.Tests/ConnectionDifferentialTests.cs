@@ -11,6 +11,7 @@ public sealed class ConnectionDifferentialTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects, false)]
     [InlineData(ReplicationMode.Effects, true)]
     [InlineData(ReplicationMode.Statements, false)]

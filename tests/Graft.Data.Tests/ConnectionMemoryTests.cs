@@ -44,6 +44,7 @@ public sealed class ConnectionMemoryTests(SharedServer server)
     /// A statement's change count comes at the end of its response, which the caller may not have read.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]

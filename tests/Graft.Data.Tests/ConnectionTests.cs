@@ -228,6 +228,7 @@ public sealed class ConnectionTests(SharedServer server)
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("Linearizable")]
     [InlineData("Lease")]
     [InlineData("Bounded;Max Staleness=0")]

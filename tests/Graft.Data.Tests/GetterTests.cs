@@ -191,6 +191,7 @@ public sealed class GetterTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Every_getter_matches_Microsoft_Data_Sqlite()
     {
         using SqliteConnection local = LocalSqlite.Open();

@@ -8,6 +8,7 @@ public sealed class LeaseTransactionTests
     private static CancellationToken None => CancellationToken.None;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("Lease", "IMMEDIATE", false)]
     [InlineData("Lease", "CONCURRENT", false)]
     [InlineData("Linearizable", "IMMEDIATE", true)]

@@ -11,6 +11,7 @@ public sealed class PagedResultTests(SharedServer server)
         """;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_large_result_is_streamed_in_chunks(bool isInTransaction)
@@ -51,6 +52,7 @@ public sealed class PagedResultTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_write_may_return_a_large_result()
     {
         using GraftConnection connection = server.Open();
@@ -75,6 +77,7 @@ public sealed class PagedResultTests(SharedServer server)
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(30_000)]
     [InlineData(30_001)]
     public void A_write_with_a_large_result_checks_its_expected_row_count(int expected)
@@ -150,6 +153,7 @@ public sealed class PagedResultTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_error_long_after_the_first_rows_rolls_back_a_write()
     {
         using GraftConnection connection = server.Open();

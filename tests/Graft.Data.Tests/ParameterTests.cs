@@ -63,6 +63,7 @@ public sealed class ParameterTests(SharedServer server)
     ];
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Every_value_is_bound_as_Microsoft_Data_Sqlite_binds_it()
     {
         using SqliteConnection local = LocalSqlite.Open();

@@ -74,6 +74,7 @@ public sealed class TransactionEndTests(SharedServer server)
 
     /// <summary>The response to the commit is lost, and all nodes are unreachable for a while.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_retried_commit_reports_the_outcome_of_the_first(bool isCommit) =>

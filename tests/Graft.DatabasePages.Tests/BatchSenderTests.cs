@@ -6,6 +6,7 @@ namespace Graft.DatabasePages.Tests;
 public sealed class BatchSenderTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(20, 2, false)]
     [InlineData(20, 2, true)]
     [InlineData(1000, 600, false)]

@@ -9,6 +9,7 @@ namespace Graft.DatabasePages.Tests;
 /// <summary>
 /// Runs random histories on replicas that restart at arbitrary points, and compares them with a simple model.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class HistoryTests
 {
     private const int Commands = 300;

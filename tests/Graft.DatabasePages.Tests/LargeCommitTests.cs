@@ -8,6 +8,7 @@ namespace Graft.DatabasePages.Tests;
 /// <summary>A transaction that writes every page of a database, as <c>VACUUM</c> does.</summary>
 [Collection(nameof(LargeCommitTests))]
 [CollectionDefinition(nameof(LargeCommitTests), DisableParallelization = true)]
+[Trait("Tier", "All")]
 public sealed class LargeCommitTests
 {
     private const int PageSize = 4096;

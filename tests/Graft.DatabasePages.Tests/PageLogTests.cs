@@ -91,6 +91,7 @@ public sealed class PageLogTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_follower_applies_commits_in_batches_unless_a_reader_is_waiting() =>
         Play(
             static async (world, log, _) =>
@@ -131,6 +132,7 @@ public sealed class PageLogTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_log_of_a_small_file_stays_short_however_often_its_pages_are_written() =>
         Play(
             static async (world, log, _) =>

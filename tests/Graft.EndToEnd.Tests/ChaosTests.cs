@@ -19,6 +19,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task No_acknowledged_write_is_lost_or_duplicated_while_nodes_are_killed_stopped_and_suspended()
     {
         TimeSpan duration = Settings.ChaosDuration;

@@ -8,6 +8,7 @@ namespace Graft.EndToEnd.Tests;
 public sealed class ClientAccountTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("1 2 4", "")]
     [InlineData("1 2 4 5", "")]
     [InlineData("1 4", "client 7: number 2 was acknowledged, and is lost")]

@@ -31,6 +31,7 @@ public sealed class DemoTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_scripted_demo_prints_working_addresses_and_exits_on_interrupt()
     {
         _demo = Start("demo", "--port", "0", "--nodes", "1", "--no-input", "--seconds", "30", "--json");
@@ -49,6 +50,7 @@ public sealed class DemoTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_data_directory_persists_across_runs()
     {
         string data = Path.Join(_root, "kept");

@@ -15,6 +15,7 @@ public sealed class GraftCommandTests : IAsyncDisposable
     private CancellationToken Bound => _bound.Token;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_removed_node_exits_cleanly()
     {
         await StartAsync(2);
@@ -65,6 +66,7 @@ public sealed class GraftCommandTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_unreachable_cluster_is_exit_code_3_and_a_port_in_use_is_reported()
     {
         await StartAsync(1);
@@ -79,6 +81,7 @@ public sealed class GraftCommandTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Another_users_data_directory_is_rejected_without_a_stack_trace()
     {
         Assert.SkipUnless(

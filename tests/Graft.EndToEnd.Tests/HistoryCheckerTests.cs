@@ -24,6 +24,7 @@ public sealed class HistoryCheckerTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_register_that_goes_back_during_one_long_write_is_found()
     {
         Operation[] history = [Write(1, 0, 10), Write(2, 20, 100), Read(2, 30, 40), Read(1, 50, 60)];

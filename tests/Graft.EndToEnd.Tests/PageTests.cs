@@ -37,6 +37,7 @@ public sealed class PageTests(PageTests.RunningCluster running) : IClassFixture<
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Pages))]
     public async Task A_pages_commands_produce_the_documented_output(string page)
     {

@@ -39,6 +39,7 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
     private static bool HasOtherSqlite { get; } = NativeLibrary.TryLoad("libsqlite3.so.0", out _);
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Names))]
     public async Task The_output_matches_the_transcript(string name)
     {

@@ -10,6 +10,7 @@ public sealed class DatabaseTests(SharedServer server)
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Deleting_the_database_drops_its_tables()
     {
         await using Shop shop = server.CreateShop();

@@ -15,6 +15,7 @@ public sealed class DesignTests(SharedServer server)
         new(typeof(DesignTests).Assembly, typeof(DesignTests).Assembly, new OperationReporter(null), []);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Scaffolding_reads_the_tables_of_the_cluster()
     {
         using Shop shop = server.CreateShop();

@@ -26,6 +26,7 @@ public sealed class FollowerTransactionTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task All_commit_with_synchronous_and_asynchronous_ADO_NET_and_EF_Core()
     {
         await using GraftServer leader = await StartAsync(null);

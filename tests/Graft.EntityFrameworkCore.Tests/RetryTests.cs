@@ -15,6 +15,7 @@ public sealed class RetryTests(SharedServer server)
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Concurrent_transactions_need_no_retry()
     {
         await using Shop shop = server.CreateShop();

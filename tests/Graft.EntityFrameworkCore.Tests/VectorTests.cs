@@ -7,6 +7,7 @@ namespace Graft.EntityFrameworkCore.Tests;
 public sealed class VectorTests(SharedServer server)
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void A_vector_is_JSON_by_default_and_a_blob_with_a_conversion()
     {
         using var db = new Cinema(new DbContextOptionsBuilder<Cinema>().UseGraft(server.ConnectionString).Options);

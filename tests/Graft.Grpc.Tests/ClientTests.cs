@@ -14,6 +14,7 @@ public sealed class ClientTests : IAsyncDisposable
     /// The partitioned leader keeps accepting requests that it cannot commit. The next leader determines their outcome.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Each_write_takes_effect_once_although_its_leader_is_cut_off()
     {
         const int Writers = 8;
@@ -71,6 +72,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_expired_session_is_replaced_by_a_new_one()
     {
         GrpcNode node = await StartAsync();

@@ -20,6 +20,7 @@ public sealed class HostTests
     private static CancellationToken Bound => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Unauthenticated_calls_are_rejected_except_for_health_probes()
     {
         await using GrpcNode node = await GrpcNode.StartAsync(

@@ -82,6 +82,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("", 200)]
     [InlineData("lost", 504)]
     [InlineData("busy", 503)]

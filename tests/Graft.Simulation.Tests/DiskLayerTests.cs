@@ -11,6 +11,7 @@ public sealed class DiskLayerTests
     public void Writes_resume_on_small_disks(ulong seed) => Assert.Null(new DiskLayer().Simulate(seed, null).Failure);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_runs_the_same_way_with_and_without_a_trace()
     {
         SeedOutcome first = new DiskLayer().Simulate(1, null);

@@ -12,6 +12,7 @@ public sealed class InputTests
     private static readonly ulong SeedsEach = TestTier.Size(quick: 4UL, all: 8UL, soak: 40UL);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -47,6 +47,7 @@ public sealed class MachineSimulationTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_correct_machine_is_linearizable_and_a_seed_is_deterministic()
     {
         MachineSimulation simulation = Simulate(static () => new Counter());

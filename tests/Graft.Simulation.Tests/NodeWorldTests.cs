@@ -8,6 +8,7 @@ namespace Graft.Simulation.Tests;
 public sealed class NodeWorldTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic_regardless_of_tracing_and_earlier_runs()
     {
         NodeSeedReport alone = Run(7, 3);
@@ -29,6 +30,7 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Sample_seeds_pass_and_cover_the_expected_events()
     {
         var faults = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -103,6 +105,7 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Omitting_a_fault_does_not_change_the_others()
     {
         List<string> all = TraceFaults(null);
@@ -133,6 +136,7 @@ public sealed class NodeWorldTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(2)] // A witness removed while offline knew no peer addresses after its restart.
     [InlineData(11)]
     [InlineData(148)] // A node that didn't know yet that it was a witness served a read without any state.
@@ -154,6 +158,7 @@ public sealed class NodeWorldTests
 
     // In this seed the first group has three voters, and another one has two.
     [Fact]
+    [Trait("Tier", "All")]
     public void No_machine_loses_its_log_while_any_group_needs_its_vote()
     {
         NodeSeedReport report = NodeWorld.Run(
@@ -170,6 +175,7 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_finished_run_is_garbage_collected()
     {
         WeakReference trace = RunTraced(TestTier.Size<ulong[]>(quick: [1001, 1002], all: [1001, 1002, 1003, 1004]));

@@ -12,6 +12,7 @@ public sealed class OpenTransactionTests
     private static readonly ulong[] Eventful = [742, 2181, 3780, 4598];
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Transactions_are_strictly_serializable_while_leaders_change_and_crash()
     {
         var all = new List<OpenTransactions>();
@@ -30,6 +31,7 @@ public sealed class OpenTransactionTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_write_lock_keeps_its_rules_while_leaders_change_and_crash() =>
         NodeScenario.AssertPasses(
             Eventful[0],

@@ -30,6 +30,7 @@ public sealed class OutageHealthTests
 
     // The cluster's only voter has a stalled disk, so it stays the leader and no member lags behind it.
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_that_once_failed_passes()
     {
         NodeSeedReport report = NodeWorld.Run(258, new NodeRunSettings { Seconds = 30, EndsInOutage = true });

@@ -3,6 +3,7 @@ using Graft.Swarm;
 namespace Graft.Simulation.Tests;
 
 /// <summary>Runs a few seeds of <c>./swarm --layer rollout</c>.</summary>
+[Trait("Tier", "All")]
 public sealed class RolloutLayerTests
 {
     [Theory]

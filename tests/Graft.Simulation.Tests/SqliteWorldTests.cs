@@ -16,6 +16,7 @@ public sealed class SqliteWorldTests
     public static TheoryData<ulong, int, string> SeedsThatFailed => [.. Seeds.ThatFailedWithSqlite];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(SeedsThatFailed))]
     public void A_seed_that_failed_once_passes(ulong seed, int seconds, string found)
     {
@@ -25,6 +26,7 @@ public sealed class SqliteWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic_regardless_of_tracing_and_earlier_runs()
     {
         NodeSeedReport alone = Run(742, 2);
@@ -38,6 +40,7 @@ public sealed class SqliteWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Sample_seeds_pass()
     {
         int count = TestTier.Size(quick: 2, all: Eventful.Length);
@@ -59,6 +62,7 @@ public sealed class SqliteWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_corrupt_database_is_discarded_and_nothing_acknowledged_is_lost() =>
         NodeScenario.AssertPasses(
             163,
@@ -80,6 +84,7 @@ public sealed class SqliteWorldTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_cluster_switches_to_effects_replication_under_load_and_faults() =>
         NodeScenario.AssertPasses(
             743,
@@ -121,6 +126,7 @@ public sealed class SqliteWorldTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_finished_run_is_garbage_collected()
     {
         WeakReference trace = RunTraced(TestTier.Size<ulong[]>(quick: [742], all: [742, 3780]));

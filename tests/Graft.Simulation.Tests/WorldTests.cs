@@ -19,6 +19,7 @@ public sealed class WorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic_regardless_of_earlier_runs()
     {
         SeedReport alone = Run(7, 2);
@@ -33,6 +34,7 @@ public sealed class WorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Tracing_does_not_change_a_run()
     {
         SeedReport unseen = Run(11, 2);
@@ -53,6 +55,7 @@ public sealed class WorldTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(SeedsThatFailed))]
     public void Seeds_that_once_failed_pass(ulong seed, string found)
     {

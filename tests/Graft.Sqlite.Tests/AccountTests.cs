@@ -37,6 +37,7 @@ public sealed class AccountTests
         """;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("read:t", "SELECT a FROM t", "")]
     [InlineData("read:t", "SELECT count(*) FROM t", "")]
     [InlineData("read:T", "SELECT a FROM main.T", "")]
@@ -146,6 +147,7 @@ public sealed class AccountTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("write:t", "INSERT INTO t VALUES(5, 6, 7)", "")]
     [InlineData("write:t", "UPDATE t SET c = 1", "")]
     [InlineData("write:t", "DELETE FROM t", "")]
@@ -321,6 +323,7 @@ public sealed class AccountTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Accounts_outlive_a_restart_a_snapshot_and_a_load_and_are_in_no_backup()
     {
         await using TestDatabase database = await OpenAsync("read:t");
@@ -361,6 +364,7 @@ public sealed class AccountTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Nothing_of_a_password_stays_in_the_file_when_it_is_changed_or_its_user_removed()
     {
         await using TestDatabase database = await OpenAsync("read:t");
@@ -404,6 +408,7 @@ public sealed class AccountTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_account_list_shows_that_a_password_is_set_but_omits_its_verifier()
     {
         await using TestDatabase database = await OpenAsync("read:t,write,admin");
@@ -451,6 +456,7 @@ public sealed class AccountTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT value FROM _graft_setting")]
     [InlineData("SELECT value FROM (SELECT 1 AS value WHERE 0) FULL JOIN _graft_setting USING(value)")]
     [InlineData("SELECT 1 FROM (SELECT 'user ada' AS name) NATURAL JOIN _GRAFT_setting")]

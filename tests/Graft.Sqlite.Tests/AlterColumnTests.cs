@@ -77,6 +77,7 @@ public sealed class AlterColumnTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "author ALTER COLUMN name TO name TEXT UNIQUE NOT NULL",
         "existing rows violate the new definition: NOT NULL constraint failed: author.name"
@@ -130,6 +131,7 @@ public sealed class AlterColumnTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("TEXT", "'007'", "INTEGER", "'007' to 7")]
     [InlineData("TEXT", "'-01.5'", "DECIMAL(5, 2)", "'-01.5' to -1.5")]
     [InlineData("TEXT", "'+4930123'", "BIGINT", "'+4930123' to 4930123")]

@@ -184,6 +184,7 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_load_continues_after_a_leader_change() =>
         Play(
             static async (world, at) =>

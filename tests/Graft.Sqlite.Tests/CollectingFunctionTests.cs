@@ -6,6 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>
 /// Graft's string-building functions match SQLite's built-ins byte for byte and never exceed the maximum value size.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class CollectingFunctionTests
 {
     private const string Rows = """

@@ -12,6 +12,7 @@ namespace Graft.Sqlite.Tests;
 /// --filter-class '*CompilePriceTests'</c> generates that many statements.
 /// </remarks>
 [Trait(TestReplication.Trait, TestReplication.None)]
+[Trait("Tier", "All")]
 public sealed unsafe class CompilePriceTests : IDisposable
 {
     // A word costs at most one authorizer call and a few instructions. Exponential expansion soon exceeds that.

@@ -234,6 +234,7 @@ public sealed class CostTests
 
     /// <summary>Ordinary use of large values hits no limit.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task LongValuesAreKeptAndChangedAsync()
     {
         byte[] blob = new byte[900_000];
@@ -253,6 +254,7 @@ public sealed class CostTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Expensive))]
     public async Task AnExpensiveRequestIsRefusedAndLeavesNothingAsync(string sql)
     {

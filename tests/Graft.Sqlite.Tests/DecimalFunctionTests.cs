@@ -139,6 +139,7 @@ public sealed class DecimalFunctionTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("'abc' REGEXP '^a.c$'", "1")]
     [InlineData("'ABC' REGEXP '^a.c$'", "0")]
     [InlineData("regexp('(?i)^Ä', 'ärger')", "1")]

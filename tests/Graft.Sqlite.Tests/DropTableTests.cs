@@ -32,6 +32,7 @@ public sealed class DropTableTests
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Modes))]
     public async Task Two_rebuilds_in_one_migration_keep_all_rows(string mode)
     {

@@ -87,6 +87,7 @@ public sealed class EngineChangeTests
 
     /// <summary>A change of library or setting copies the database; a change of rule set leaves it in place.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(1, true)]

@@ -88,6 +88,7 @@ public sealed class ExtremeSqlTests
     ];
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Generated_statements_have_a_cost_estimate_in_every_rule_set()
     {
         foreach (int seed in Seeds(150))

@@ -35,6 +35,7 @@ public sealed class FailedStatementTests
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Failing))]
     public async Task A_failed_statement_leaves_no_changes(string sql)
     {
@@ -87,6 +88,7 @@ public sealed class FailedStatementTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Failing))]
     public async Task A_failed_statement_leaves_no_changes_in_an_interactive_transaction(string sql)
     {

@@ -40,6 +40,7 @@ public sealed class FaultTests
     ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ResultCode.InputOutput)]
     [InlineData(ResultCode.Full)]
     [InlineData(ResultCode.CannotOpen)]

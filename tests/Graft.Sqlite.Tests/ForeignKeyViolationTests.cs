@@ -24,6 +24,7 @@ public sealed class ForeignKeyViolationTests
         """;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; DELETE FROM parent WHERE id=2")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; UPDATE child SET parent=99 WHERE id=2")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; UPDATE other SET parent=99 WHERE id=3")]
@@ -48,6 +49,7 @@ public sealed class ForeignKeyViolationTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("ALTER TABLE child RENAME TO kid")]
     [InlineData("ALTER TABLE parent RENAME TO elder")]
     [InlineData("ALTER TABLE child RENAME COLUMN parent TO elder")]

@@ -21,6 +21,7 @@ public sealed class FullDiskTests
         Assert.Equal(makesRoom, DiskFullCommandFilter.FreesSpace(Encoding.UTF8.GetBytes(sql)));
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task On_a_full_disk_rows_can_be_deleted_and_their_space_is_reused()
     {
         long free = 1000 * Mebi;

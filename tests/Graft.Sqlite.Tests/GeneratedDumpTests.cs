@@ -81,6 +81,7 @@ public sealed class GeneratedDumpTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Dumps_and_copies_of_random_databases_preserve_the_content()
     {
         string dumps = Environment.GetEnvironmentVariable("GRAFT_DUMPS")

@@ -11,6 +11,7 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_RIGHTS=1000 ./test --filter-class '*GeneratedRightsTests'</c> generates a thousand schemas. A failure
 /// reports the seed and the statement.
 /// </remarks>
+[Trait("Tier", "All")]
 public sealed class GeneratedRightsTests
 {
     private const int StatementsEach = 120;

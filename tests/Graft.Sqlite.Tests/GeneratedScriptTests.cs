@@ -10,6 +10,7 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_SQL_SCRIPTS=10000 ./test --filter-class '*GeneratedScriptTests'</c> runs ten thousand scripts, and
 /// <c>GRAFT_SQL_SEED=N</c> starts at seed N. A failure reports its seed and a minimized script.
 /// </remarks>
+[Trait("Tier", "All")]
 public sealed class GeneratedScriptTests
 {
     private const ulong Block = 1_000_000;

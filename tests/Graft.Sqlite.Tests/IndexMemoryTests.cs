@@ -14,6 +14,7 @@ public sealed class IndexMemoryTests
     private const string Rebuild = "INSERT INTO f(f) VALUES ('rebuild')";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(Set, "INSERT INTO f VALUES ('words')", Rebuild)]
     [InlineData($"{Set}; INSERT INTO t VALUES (1)", "INSERT INTO f VALUES ('words')", Rebuild)]
     [InlineData($"{Set}; INSERT INTO t VALUES (1)", Rebuild, "SELECT 1")]

@@ -6,6 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// FTS3 and FTS4 indexes read their automerge setting from the <c>_stat</c> table, at commit if not earlier. If the
 /// table is gone by then, SQLite fails the COMMIT of the whole batch.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class IndexMergeTests
 {
     private const string Insert = "INSERT INTO f(a) VALUES ('one two')";

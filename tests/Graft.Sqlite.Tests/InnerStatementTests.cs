@@ -14,6 +14,7 @@ public sealed class InnerStatementTests
         """;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("ALTER TABLE t ADD COLUMN state TEXT NOT NULL DEFAULT 'new' CHECK(state IN ('new','old'))")]
     [InlineData("ALTER TABLE t ADD COLUMN b INT CHECK(b>0)")]
     [InlineData("ALTER TABLE t ADD COLUMN c INT NOT NULL AS (a+1)")]

@@ -17,6 +17,7 @@ public sealed class LargeValueTests
     private static readonly byte[] Photo = MakeBytes(12 * Mebibyte);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_value_of_many_megabytes_is_written_changed_and_read()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -127,6 +128,7 @@ public sealed class LargeValueTests
 
     /// <summary>The index writes the entries of many rows as a single value.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT INTO f(a) SELECT b FROM t")]
     [InlineData("INSERT INTO f(a) SELECT b FROM t; INSERT INTO f(a) VALUES ('another')")]
     [InlineData("INSERT INTO f(a) SELECT b FROM t WHERE id < 9000; INSERT INTO f(f) VALUES ('optimize')")]

@@ -23,6 +23,7 @@ public sealed class LoadUnderWayTests
     /// size, and with the node's internal rows.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PRAGMA page_size=1024")]
     [InlineData("PRAGMA page_size=4096")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]

@@ -36,6 +36,7 @@ public sealed class LoadedTextTests
         "CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1); INSERT OR ROLLBACK INTO u VALUES (1); SELECT 1;";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(Story, 7)]
     [InlineData(Story, 100)]
     [InlineData(Story + Longer, 64)]
@@ -72,6 +73,7 @@ public sealed class LoadedTextTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_dump_of_many_megabytes_is_run_in_little_memory()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

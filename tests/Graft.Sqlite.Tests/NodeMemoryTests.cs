@@ -123,6 +123,7 @@ public sealed class NodeMemoryTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT length(group_concat(hex(zeroblob(n/20)), 'x')) FROM d, json_each('[1,2,3]')")]
     [InlineData("SELECT length(json_group_array(replace(hex(zeroblob(n/20)), '0', 'ab'))) FROM d")]
     [InlineData("SELECT length(substr(printf('%.*c', n/5, 'x'), 2)) + instr(zeroblob(n/5), 'x') FROM d")]

@@ -22,6 +22,7 @@ public sealed class PagedResultTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_answer_of_many_small_values_takes_little_more_memory_than_its_bytes()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

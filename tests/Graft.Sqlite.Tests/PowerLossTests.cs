@@ -29,6 +29,7 @@ public sealed class PowerLossTests
     public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 1, all: 2, soak: 4);
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public async Task AfterALossOfPowerAtAnyCallTheLogBringsTheStateBackAsync(ulong seed)
     {

@@ -110,6 +110,7 @@ public sealed class ProcessStateTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Cases))]
     public async Task A_restarted_node_returns_the_same_results_and_step_counts_as_a_warm_one(string history, int rules)
     {

@@ -81,6 +81,7 @@ public sealed class ReaderTests
 
     /// <summary>The client could not cancel these later, because it does not know their IDs yet.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_remote_query_or_transaction_is_aborted_on_disconnect(bool isTransaction)
@@ -121,6 +122,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_query_waits_when_all_readers_are_busy()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
@@ -223,6 +225,7 @@ public sealed class ReaderTests
     /// short.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Short_queries_wait_for_a_wal_reset_and_are_not_aborted()
     {
@@ -309,6 +312,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_query_sees_one_snapshot_despite_concurrent_commits()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>

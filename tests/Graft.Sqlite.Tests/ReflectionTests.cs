@@ -128,6 +128,7 @@ public sealed class ReflectionTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT INTO found(name) SELECT name FROM sqlite_master")]
     [InlineData("INSERT INTO found(name, n) SELECT name, rowid > 0 FROM main.sqlite_schema")]
     [InlineData("INSERT INTO found(n) VALUES ((SELECT count(*) FROM sqlite_master))")]

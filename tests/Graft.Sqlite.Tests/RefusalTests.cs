@@ -43,6 +43,7 @@ public sealed class RefusalTests
         };
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(ForbiddenWrites))]
     [InlineData(
         "SELECT load_extension('x')",
@@ -176,6 +177,7 @@ public sealed class RefusalTests
     /// themselves, before or after Graft's check.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("DELETE FROM f_data", "f_data")]
     [InlineData("UPDATE F_CONTENT SET c0=1", "f_content")]
     [InlineData("DROP TABLE f_idx", "f_idx")]
@@ -299,6 +301,7 @@ public sealed class RefusalTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Too_many_schema_objects_are_rejected()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -319,6 +322,7 @@ public sealed class RefusalTests
         };
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(ForbiddenQueries))]
     [InlineData("INSERT INTO t VALUES (1)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
     [InlineData("CREATE TABLE q(a)", QueryErrors.ReadOnly, ResultCode.ReadOnly)]
@@ -414,6 +418,7 @@ public sealed class RefusalTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task ALongTextOfManyStatementsIsNotCopiedForEachOfThemAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

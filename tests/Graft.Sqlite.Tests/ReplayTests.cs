@@ -30,6 +30,7 @@ public sealed class ReplayTests
     /// their cached results, the agreed engine, and the log position.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void A_replay_that_stops_anywhere_has_the_database_of_a_node_that_stopped_there(ulong seed)
     {

@@ -7,6 +7,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests a rolling engine upgrade while clients write. The engines differ only in a setting or the rule set, so the
 /// tests run on any host.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class RollingChangeTests
 {
     // The last node is the initial leader.

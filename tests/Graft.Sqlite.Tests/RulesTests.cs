@@ -103,6 +103,7 @@ public sealed class RulesTests
     public static TheoryData<int> Sets => [.. SqlRules.All.Select(static rules => rules.Number)];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Sets))]
     public async Task ASetOfRulesThatIsReleasedNeverChangesAsync(int number)
     {

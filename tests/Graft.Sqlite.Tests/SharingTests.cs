@@ -1,6 +1,7 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>One client cannot starve others of readers.</summary>
+[Trait("Tier", "All")]
 public sealed class SharingTests
 {
     private const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(i) FROM n";

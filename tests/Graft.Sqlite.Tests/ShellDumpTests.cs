@@ -75,6 +75,7 @@ public sealed class ShellDumpTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','x','x',0,'CREATE VIRTUAL TABLE y "
             + "USING fts5(a)')"

@@ -202,6 +202,7 @@ public sealed class SnapshotTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(16)]
     [InlineData(18)]
     [InlineData(19)]
@@ -230,6 +231,7 @@ public sealed class SnapshotTests
     /// block on the check. A node without background work reaches the same result.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     [Trait(TestReplication.Trait, TestReplication.Statements)]

@@ -10,6 +10,7 @@ public sealed class SpoiledIndexTests
     private const string Four = "fts4(a, content=\"t\")";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(Five, "UPDATE f_data SET block=x'01' WHERE id=10")]
     [InlineData(Five, "UPDATE f_data SET block=x'00000000ffffffff' WHERE id=10")]
     [InlineData(Five, "DELETE FROM f_data WHERE id=10")]

@@ -48,6 +48,7 @@ public sealed class SqlWireFuzzTests
         Fuzz(random => SqlWire.Encode(SqlDraws.Query(random)), bytes => _ = SqlQueryCodec.Decode(bytes));
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Answers()
     {
         using var writer = new SqlAnswerWriter();
@@ -62,6 +63,7 @@ public sealed class SqlWireFuzzTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Every_truncation_of_a_valid_encoding_is_rejected()
     {
         var random = new SeededRandom(7);

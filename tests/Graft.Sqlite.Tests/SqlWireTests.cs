@@ -179,6 +179,7 @@ public sealed class SqlWireTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Random_requests_queries_and_results_round_trip()
     {
         using var writer = new SqlAnswerWriter();

@@ -102,6 +102,7 @@ public sealed class SqliteDialectTests
     /// expression.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("json_patch(j, '{\"b\":2}')")]
     [InlineData("json_set(j, '$.b', json('[2]'))")]
     [InlineData("json_remove(j, '$.c', '$.d', '$.e', '$.f', '$.g', '$.h', '$.i', '$.k')")]
@@ -122,6 +123,7 @@ public sealed class SqliteDialectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PRAGMA foreign_keys=ON")]
     [InlineData("PRAGMA busy_timeout=5000")]
     [InlineData("PRAGMA busy_timeout(5000)")]

@@ -51,6 +51,7 @@ public sealed class StatementCostTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_read_includes_the_runs_that_another_thread_is_aggregating()
     {
         List<Thread> threads = [];

@@ -9,6 +9,7 @@ public sealed class StreamTests
         "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i, 'row ' || i AS t FROM c";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task The_chunks_add_up_to_the_full_result(bool inline)

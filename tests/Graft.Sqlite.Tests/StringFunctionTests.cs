@@ -53,6 +53,7 @@ public sealed class StringFunctionTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("instr(?, ?)")]
     [InlineData("replace(?, ?, ?)")]
     [InlineData("trim(?, ?)")]

@@ -111,6 +111,7 @@ public sealed class TemporaryObjectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TEMP VIEW v AS SELECT * FROM c; INSERT INTO c SELECT id FROM author; SELECT * FROM v")]
     [InlineData("CREATE TEMP VIEW v AS SELECT * FROM d; CREATE TEMP TABLE d AS SELECT * FROM author; SELECT * FROM v")]
     [InlineData(
@@ -149,6 +150,7 @@ public sealed class TemporaryObjectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TEMP TABLE _graft_setting(name, value)", "reserved")]
     [InlineData("CREATE TEMP VIEW _GRAFT_row AS SELECT 1", "reserved")]
     [InlineData("CREATE TABLE temp.pragma_foreign_key_list(a)", "reserved")]

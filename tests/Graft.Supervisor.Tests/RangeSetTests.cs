@@ -3,6 +3,7 @@ namespace Graft.Supervisor.Tests;
 public sealed class RangeSetTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void A_full_set_stays_bounded_and_loses_no_range()
     {
         var set = new RangeSet();

@@ -195,6 +195,7 @@ public sealed class CallerPromisesTests
     // Found by randomized full-node simulation: the entry was committed during the status query but not yet applied
     // anywhere.
     [Fact]
+    [Trait("Tier", "All")]
     public void A_write_resolved_as_committed_has_been_applied()
     {
         for (ulong seed = 1; seed <= 100; seed++)
@@ -373,6 +374,7 @@ public sealed class CallerPromisesTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_slow_state_machines_backlog_is_read_from_the_log() => TestCluster.Play(1, async cluster =>
         {
             await cluster.StartAllAsync();

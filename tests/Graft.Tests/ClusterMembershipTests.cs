@@ -4,6 +4,7 @@ using Graft.Network;
 namespace Graft.Tests;
 
 /// <summary>Tests membership changes of all groups.</summary>
+[Trait("Tier", "All")]
 public sealed class ClusterMembershipTests
 {
     private static readonly GroupId[] Shards = [new(10), new(11), new(12)];

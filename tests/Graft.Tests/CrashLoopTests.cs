@@ -11,6 +11,7 @@ public sealed class CrashLoopTests
     private const string Lethal = "lethal";
 
     [Fact]
+    [Trait("Tier", "All")]
     public void After_four_crashes_on_an_entry_nodes_halt_but_stay_up() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();
@@ -60,6 +61,7 @@ public sealed class CrashLoopTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_first_fixed_node_repairs_the_others() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();

@@ -134,6 +134,7 @@ public sealed class CreatingGroupsTests
 
     // Their logs end at the deletion, so only the group's creation is known to be committed.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -89,6 +89,7 @@ public sealed class DeferringTests
 
     // Both clocks are ahead of the witnesses', and a witness cannot lead.
     [Fact]
+    [Trait("Tier", "All")]
     public void Of_two_fast_clocks_the_less_skewed_one_keeps_leading() =>
         MemoryCluster.Play(async world =>
         {

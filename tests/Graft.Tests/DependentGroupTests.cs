@@ -31,6 +31,7 @@ public sealed class DependentGroupTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("b", "c")]
     [InlineData("c", "b")]
     public void A_demoted_leader_is_succeeded_by_the_voter_that_has_caught_up(string lagging, string current) =>
@@ -163,6 +164,7 @@ public sealed class DependentGroupTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("b", "c", "halted")]
     [InlineData("c", "b", "halted")]
     [InlineData("b", "c", "clock")]

@@ -27,6 +27,7 @@ public sealed class HandoverTests
 
     // The next leader has not yet talked to the restarted node, and needs it as soon as the old leader stops.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -68,6 +69,7 @@ public sealed class HandoverTests
     /// A follower waits one to two election timeouts before it campaigns, and as long again after a split vote.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

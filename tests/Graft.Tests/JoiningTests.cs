@@ -74,6 +74,7 @@ public sealed class JoiningTests
     // Once promoted, the node is needed for every quorum, and its next incarnation has a different address. Crashes at
     // each step around the promotion are tested separately.
     [Fact]
+    [Trait("Tier", "All")]
     public void A_join_interrupted_by_a_crash_resumes_at_another_address()
     {
         int voterAt = 0;

@@ -146,6 +146,7 @@ public sealed class LeaderPriorityTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("halted", "its state machine has halted")]
     [InlineData("slow", "it has not caught up")]
     [InlineData("clock", "its clock is ahead")]

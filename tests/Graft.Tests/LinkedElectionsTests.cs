@@ -10,6 +10,7 @@ public sealed class LinkedElectionsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]

@@ -10,6 +10,7 @@ public sealed class LongLogTests
     // Seeds 10029, 10122, 10147 and 10192 of the full-node simulation: 64 MiB of log in minimum-size segments, which
     // cannot hold a list of a thousand segments.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(64 << 20, 10_000)]
     [InlineData(1 << 20, 1_000_000)]
     public void Segment_count_is_bounded(long snapshotLogBytes, ulong trailingEntries) =>

@@ -423,6 +423,7 @@ public sealed class MembersTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

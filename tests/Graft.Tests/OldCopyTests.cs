@@ -86,6 +86,7 @@ public sealed class OldCopyTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_was_killed_starts_again_on_its_directory() =>
         MemoryCluster.Play(async world =>
         {

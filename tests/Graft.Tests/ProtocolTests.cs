@@ -183,6 +183,7 @@ public sealed class ProtocolTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Bodies))]
     public void Whatever_the_bytes_are_no_parser_throws(string name)
     {

@@ -11,6 +11,7 @@ public sealed class RecoveryPlanTests
     private static CancellationToken Token => CancellationToken.None;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
@@ -42,6 +43,7 @@ public sealed class RecoveryPlanTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_group_that_no_survivor_has_is_reported_before_any_write(bool hasSnapshot) =>

@@ -34,6 +34,7 @@ public sealed class RestoredPeersTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void An_inspection_does_not_count_as_a_start(bool isRecorded) =>

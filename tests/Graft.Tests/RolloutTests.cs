@@ -76,6 +76,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(MemberKind.Voter)]
     [InlineData(MemberKind.Witness)]
     public void Wiped_peers_replace_their_predecessors_in_every_group(MemberKind third) =>
@@ -151,6 +152,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(MemberKind.Voter, "Peers")]
     [InlineData(MemberKind.Witness, "Peers")]
     [InlineData(MemberKind.Voter, "name")]
@@ -179,6 +181,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(MemberKind.Voter, "c", "c")]
     [InlineData(MemberKind.Witness, "c", "c")]
     [InlineData(MemberKind.Voter, "d", "d")]
@@ -211,6 +214,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(50)]
     public void A_member_that_the_list_omits_stays_if_it_responds_within_a_minute(int downSeconds) =>
@@ -250,6 +254,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a,b,c,d", true)] // The list has grown.
     [InlineData("a,b,c,d", true, "a")] // The node has the name of a running member.
     [InlineData("a,d", true)] // A list that omits a running member too.
@@ -283,6 +288,7 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_has_replaced_its_predecessor_is_ready_while_another_member_is_down() =>
         MemoryCluster.Play(async world =>
         {
@@ -387,6 +393,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, true)]
     [InlineData(true, true)]
     [InlineData(false, false)]

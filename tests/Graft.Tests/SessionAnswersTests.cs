@@ -5,6 +5,7 @@ namespace Graft.Tests;
 public sealed class SessionAnswersTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, 3)]
     [InlineData(2, 40)]
     [InlineData(3, 500)]

@@ -212,6 +212,7 @@ public sealed class SessionTableTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -3,6 +3,7 @@ using Graft.Consensus;
 namespace Graft.Tests;
 
 /// <summary>Tests that large commands on a link with limited bandwidth delay only their own group's writes.</summary>
+[Trait("Tier", "All")]
 public sealed class SlowLinkTests
 {
     private static readonly GroupId Second = new(2);

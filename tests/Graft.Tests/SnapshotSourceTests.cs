@@ -53,6 +53,7 @@ public sealed class SnapshotSourceTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)] // the next source has the same snapshot
     [InlineData(true, false)] // no other follower has it, so the leader offers its own
     [InlineData(false, true)] // the source is alive but unreachable from the receiver
@@ -165,6 +166,7 @@ public sealed class SnapshotSourceTests
 
     // Without "b", nothing can be committed until "c" has caught up.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(null, true)] // deleted
     [InlineData(null, false)]
     [InlineData(10, true)] // a corrupt header
@@ -260,6 +262,7 @@ public sealed class SnapshotSourceTests
 
     // A lagging log and a diverged state each need a snapshot, and a group receives only one at a time.
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_under_repair_still_gets_the_leaders_snapshot() =>
         MemoryCluster.Play(async world =>
         {

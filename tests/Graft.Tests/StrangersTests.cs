@@ -7,6 +7,7 @@ namespace Graft.Tests;
 public sealed class StrangersTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void Many_non_members_do_not_block_a_later_join() =>
         MemoryCluster.Play(async world =>
         {

@@ -18,6 +18,7 @@ public sealed class BucketStoreTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(403, "InvalidAccessKeyId", ArchiveError.Refused, "Check AWS_ACCESS_KEY_ID")]
     [InlineData(403, "SignatureDoesNotMatch", ArchiveError.Refused, "Check AWS_ACCESS_KEY_ID")]
     [InlineData(400, "ExpiredToken", ArchiveError.Refused, "have expired. Renew")]

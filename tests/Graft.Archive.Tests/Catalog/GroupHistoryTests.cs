@@ -32,6 +32,7 @@ public sealed class GroupHistoryTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Each_restorable_entry_has_a_plan_that_reaches_it() =>
         ForAll(static model =>
         {
@@ -50,6 +51,7 @@ public sealed class GroupHistoryTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_plan_for_a_time_ends_before_the_first_later_entry() =>
         ForAll(static model =>
         {

@@ -12,6 +12,7 @@ public sealed class ObjectTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData((1 << 20) - 1)]
@@ -32,6 +33,7 @@ public sealed class ObjectTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_change_anywhere_is_noticed_and_named()
     {
         byte[] content = Sample.Bytes(3000, seed: 1);
@@ -51,6 +53,7 @@ public sealed class ObjectTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_object_that_is_cut_or_longer_is_noticed()
     {
         foreach (ArchiveKeys keys in (ArchiveKeys[])[ArchiveKeys.None, Encrypted])

@@ -54,6 +54,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Every_entry_restores_exactly_the_writes_that_took_effect_by_then()
     {
         await WriteAllKindsAsync();
@@ -67,6 +68,7 @@ public sealed class EffectsArchiveTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(2, new[] { 1, 2 })]
     [InlineData(7, new[] { 1, 2, 4 })]
     [InlineData(8, new[] { 1, 2, 4, 8 })]

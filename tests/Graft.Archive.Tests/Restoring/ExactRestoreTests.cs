@@ -243,6 +243,7 @@ public sealed class ExactRestoreTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Tails_from_before_a_key_change_are_not_needed(bool hadKey)
@@ -257,6 +258,7 @@ public sealed class ExactRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task After_random_damage_a_restore_fails_or_matches_the_ledger()
     {
         const int Entries = 12;

@@ -152,6 +152,7 @@ public sealed class FolderStoreTests : IDisposable
 
     // Kills the process at each disk call in turn, then cuts the power. Any subset of unflushed changes may survive.
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_put_is_atomic_under_power_failure()
     {
         byte[] content = Sample.Bytes(100, seed: 1);

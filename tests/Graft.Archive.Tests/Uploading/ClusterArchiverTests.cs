@@ -59,6 +59,7 @@ public sealed class ClusterArchiverTests : IDisposable
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Tails_are_replaced_by_sealed_segments() =>
         Play(async world =>
         {
@@ -84,6 +85,7 @@ public sealed class ClusterArchiverTests : IDisposable
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void Whatever_fails_no_entry_is_missing(ulong seed) =>
         Play(
@@ -107,6 +109,7 @@ public sealed class ClusterArchiverTests : IDisposable
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_backlog_is_uploaded_once_and_in_parallel() =>
         Play(async world =>
         {

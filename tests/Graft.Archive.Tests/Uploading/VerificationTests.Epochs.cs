@@ -124,6 +124,7 @@ public sealed partial class VerificationTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("heartbeat", 1000)]
     [InlineData("segment", 1000)]
     [InlineData("segment", 0)]

@@ -6,6 +6,7 @@ namespace Graft.Archive.Tests;
 public sealed partial class VerificationTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("deleted", false)]
     [InlineData("deleted", true)]
     [InlineData("truncated", false)]

@@ -27,6 +27,7 @@ public sealed partial class VerificationTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_segment_that_is_stored_corrupt_costs_no_restore_point(bool canDelete) =>

@@ -89,6 +89,7 @@ public sealed partial class VerificationTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Damages))]
     public void Damage_raises_an_alert_within_a_minute_unless_a_restore_matches_the_log(
         string target,
@@ -203,6 +204,7 @@ public sealed partial class VerificationTests : IDisposable
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_store_that_drops_snapshots_causes_no_upload_loop() =>
         Play(async world =>
         {
@@ -290,6 +292,7 @@ public sealed partial class VerificationTests : IDisposable
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Rounds_and_restarts_neither_list_old_history_nor_read_verified_objects() =>
         Play(async world =>
         {

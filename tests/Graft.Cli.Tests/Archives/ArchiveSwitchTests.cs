@@ -40,6 +40,7 @@ public sealed class ArchiveSwitchTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_base_after_the_switch_suffices_to_search_verify_and_restore()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(replication: ReplicationMode.Statements);

@@ -119,6 +119,7 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Writes_after_a_gap_are_dropped_only_with_allow_older()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -168,6 +169,7 @@ public sealed class ArchiveTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]
@@ -271,6 +273,7 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_archive_lists_its_cluster_and_restorable_range()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -340,6 +343,7 @@ public sealed class ArchiveTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Restoring_into_a_cluster_replaces_all_its_data()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -6,6 +6,7 @@ namespace Graft.Cli.Tests;
 public sealed class ArchiveUndoEffectsTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("DELETE FROM v WHERE id < 3")]
     [InlineData("UPDATE v SET e = vector32('[0,-1]')")]
     [InlineData("DROP TABLE v")]

@@ -3,6 +3,7 @@ namespace Graft.Cli.Tests;
 /// <summary>
 /// Tests undos in which only the replay of the log shows whether two rows, tables or columns are the same.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class ArchiveUndoEvidenceTests
 {
     private const string Users = "CREATE TABLE u(id INTEGER PRIMARY KEY, name, kind);";
@@ -381,7 +382,6 @@ public sealed class ArchiveUndoEvidenceTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_write_after_a_checked_undo_does_not_fail_a_second_run()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(isArchiving: true);

@@ -28,6 +28,7 @@ public sealed class CompleteRestoreTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_new_cluster_with_the_same_archive_receives_the_newest_metadata()
     {
         await LoseClusterAsync();
@@ -73,6 +74,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_interrupted_restore_is_finished_but_a_finished_one_revives_no_token()
     {
         await LoseClusterAsync();
@@ -105,6 +107,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_user_without_the_admin_permission_restores_only_the_data()
     {
         await LoseClusterAsync();
@@ -122,6 +125,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_application_gets_its_accounts_back()
     {
         await using (ApplicationServer lost = await ApplicationServer.StartAsync(Configure, "shop.db"))
@@ -260,6 +264,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_restore_that_stops_at_the_load_remembers_its_source()
     {
         await LoseClusterAsync();
@@ -278,6 +283,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Older_accounts_cause_a_warning_even_when_quiet()
     {
         await using ArchivedServer lost = await ArchivedServer.StartAsync();

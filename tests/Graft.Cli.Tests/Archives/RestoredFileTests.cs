@@ -5,6 +5,7 @@ using Graft.Storage;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests that a command writes a file with the requested state, or no file.</summary>
+[Trait("Tier", "All")]
 public sealed class RestoredFileTests
 {
     [Fact]

@@ -21,6 +21,7 @@ public sealed class HealthPredictionTests
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Names))]
     public async Task Every_surface_predicts_the_result_of_a_fault(string name)
     {

@@ -12,6 +12,7 @@ public sealed class StallTests
     private static readonly TimeSpan Stall = TimeSpan.FromSeconds(60);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, "a", false)]
     [InlineData(2, "a", false)]
     [InlineData(2, "b", false)]

@@ -5,6 +5,7 @@ using Graft.Testing;
 namespace Graft.Cli.Tests;
 
 /// <summary>Every export of a generated table imports back unchanged into the same schema.</summary>
+[Trait("Tier", "All")]
 public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportServer>
 {
     private const string Select = "SELECT * FROM t";

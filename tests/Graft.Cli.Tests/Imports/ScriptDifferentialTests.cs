@@ -9,6 +9,7 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     private const string Plain = ".mode list\n.headers off\n";
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_shell_prints_the_results_and_errors_of_SQLite()
     {
         foreach (int seed in ConnectionScript.Seeds)
@@ -34,6 +35,7 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("command")]
     [InlineData("import")]
     public async Task A_file_leaves_the_contents_that_SQLite_does(string verb)
@@ -45,6 +47,7 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("sql", false)]
     [InlineData("sql", true)]
     [InlineData("import", true)]

@@ -394,6 +394,7 @@ public sealed class ApplicationRestoreTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_truncated_or_changed_bundle_is_rejected()
     {
         using var bundle = new MemoryStream();

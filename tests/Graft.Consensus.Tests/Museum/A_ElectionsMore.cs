@@ -260,6 +260,7 @@ public sealed class A_ElectionsMore
     [InlineData("remove")]
     [InlineData("replace")]
     [InlineData("demote")]
+    [Trait("Tier", "All")]
     public void A_new_leader_is_elected_after_a_crash_at_any_step_of_a_membership_change(string what)
     {
         for (int steps = 0; steps < 40; steps += 3)

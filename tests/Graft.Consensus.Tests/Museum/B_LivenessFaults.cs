@@ -96,6 +96,7 @@ public sealed class B_LivenessFaults
     }
 
     [Fact] // B06: partial link failures break liveness in plain Raft (Howard and Abraham 2020; Cloudflare 2020-11-02).
+    [Trait("Tier", "All")]
     public void Whatever_links_fail_a_connected_majority_has_one_stable_leader()
     {
         foreach (int links in UndirectedGraphs())
@@ -105,6 +106,7 @@ public sealed class B_LivenessFaults
     }
 
     [Fact] // B06: with links that fail in only one direction.
+    [Trait("Tier", "All")]
     public void Whatever_links_fail_one_way_a_connected_majority_has_one_stable_leader()
     {
         var random = new SeededRandom(1);

@@ -34,6 +34,7 @@ public sealed partial class CatalogueTests
 
     /// <summary>The command shown on the page finds the location of each one.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public void Each_exhibit_beyond_the_core_is_at_a_test_or_planted()
     {
         string list = string.Concat(Page.SkipWhile(static line => line != "## Beyond the core"));

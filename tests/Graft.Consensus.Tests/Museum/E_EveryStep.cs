@@ -89,6 +89,7 @@ public sealed class E_EveryStep
 
     [Theory] // E05, E22, E24, A24: a restart lost the joint or appended configuration (etcd e515a67, camunda#57389).
     [MemberData(nameof(ChangesAndVictims))]
+    [Trait("Tier", "All")]
     public void A_node_that_crashes_at_any_step_recovers_its_configuration_and_the_change_completes(
         string name,
         int victim
@@ -125,6 +126,7 @@ public sealed class E_EveryStep
     // redis-raft 95c7f92).
     [InlineData(1UL)]
     [InlineData(2UL)]
+    [Trait("Tier", "All")]
     public void Ten_thousand_changes_during_snapshots_converge_on_one_configuration(ulong seed)
     {
         var random = new SeededRandom(seed);

@@ -120,6 +120,7 @@ public sealed class G_Snapshots
     }
 
     [Fact] // G05: a second snapshot arrived while the first was being installed (etcd#18055, #20133).
+    [Trait("Tier", "All")]
     public void A_thousand_snapshots_that_overlap_end_in_one_state()
     {
         var random = new SeededRandom(5);

@@ -52,6 +52,7 @@ public sealed class K_Flow
     }
 
     [Fact] // K04, K07: a lagging follower was sent all missing entries in one message (ArcadeDB#4752, dotNext#184).
+    [Trait("Tier", "All")]
     public void However_far_a_follower_is_behind_a_message_keeps_its_limits()
     {
         var lab = new ScriptedCluster(1, 2, 3);

@@ -104,6 +104,7 @@ public sealed class O_Time
 
     [Fact] // O05: a clock that stops during suspend would extend a lease too far. The host detects and reports the
     // suspend.
+    [Trait("Tier", "All")]
     public void After_a_suspend_that_the_clock_did_not_count_there_is_no_lease()
     {
         var lab = new ScriptedCluster(1, 2, 3);

@@ -12,6 +12,7 @@ public sealed class NonsenseTests
         ["follower", "following", "pre-candidate", "candidate", "elected", "leader"];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Roles))]
     public void No_message_breaks_a_core(string role)
     {

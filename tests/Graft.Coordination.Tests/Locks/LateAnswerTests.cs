@@ -61,6 +61,7 @@ public sealed class LateAnswerTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_late_command_of_an_expired_lease_does_not_block_the_lock() =>
         LockCluster.Play(async town =>
         {
@@ -80,6 +81,7 @@ public sealed class LateAnswerTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void All_waiters_in_one_process_acquire_the_lock() =>
         LockCluster.Play(async town =>
         {

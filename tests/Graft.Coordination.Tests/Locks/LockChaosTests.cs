@@ -10,6 +10,7 @@ public sealed class LockChaosTests
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(3);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -192,6 +192,7 @@ public sealed class LockPartTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

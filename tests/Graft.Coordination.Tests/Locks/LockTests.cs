@@ -95,6 +95,7 @@ public sealed class LockTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("web", 1)]
     [InlineData("web", 2)]
     [InlineData("a", 3)]
@@ -123,6 +124,7 @@ public sealed class LockTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_lock_whose_response_was_lost_is_released() =>
         LockCluster.Play(async town =>
         {

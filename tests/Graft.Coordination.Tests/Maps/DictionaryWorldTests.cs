@@ -9,6 +9,7 @@ public sealed class DictionaryWorldTests
     private const int Keys = 3;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     public void No_confirmed_change_is_lost_while_nodes_are_killed_and_watchers_end_at_the_last_state(ulong seed) =>

@@ -24,6 +24,7 @@ public sealed class MapPartTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

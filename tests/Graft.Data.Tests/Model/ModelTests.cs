@@ -17,6 +17,7 @@ public sealed class ModelTests
     private static readonly ulong SeedsOfATest = TestTier.Size(quick: 3UL, all: 5UL, soak: 12UL);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Random_calls_give_the_same_results_on_Graft_and_local_SQLite()
     {
         ulong first = ulong.Parse(

@@ -24,6 +24,7 @@ public sealed class DirectoryImportTests
         };
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Changes))]
     public async Task Another_machine_gets_one_version_of_a_database_wherever_an_import_ends(string old, string changed)
     {
@@ -45,6 +46,7 @@ public sealed class DirectoryImportTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Changes))]
     public async Task The_same_machine_completes_its_import_wherever_it_ended(string old, string changed)
     {
@@ -102,6 +104,7 @@ public sealed class DirectoryImportTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Changes))]
     public async Task An_import_without_watches_is_safe_after_any_unacknowledged_entry(string old, string changed)
     {

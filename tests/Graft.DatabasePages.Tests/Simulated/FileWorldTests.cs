@@ -4,6 +4,7 @@ using Graft.Testing;
 namespace Graft.DatabasePages.Tests.Simulated;
 
 /// <summary>Seeded simulation of a replicated directory on a model of the file system.</summary>
+[Trait("Tier", "All")]
 public sealed class FileWorldTests
 {
     [Fact]

@@ -8,6 +8,7 @@ public sealed class PageWorldTests
     private const int Seeds = 5;
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Acknowledged_commits_are_in_the_log_and_no_replica_diverges()
     {
         int committed = 0;

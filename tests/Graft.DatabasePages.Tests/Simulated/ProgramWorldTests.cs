@@ -10,6 +10,7 @@ namespace Graft.DatabasePages.Tests.Simulated;
 /// Seeded simulation of unmodified applications on a model of SQLite, with the supervisor's guard and nodes with
 /// faults.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class ProgramWorldTests
 {
     private const int Seeds = 4;

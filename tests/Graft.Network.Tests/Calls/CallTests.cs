@@ -395,6 +395,7 @@ public sealed class CallTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_caller_that_asks_and_does_not_read_is_cut_off() =>
         TestNetwork.Play(async town =>
         {
@@ -420,6 +421,7 @@ public sealed class CallTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Responses_are_queued_while_the_connection_is_busy() =>
         TestNetwork.Play(
             async town =>

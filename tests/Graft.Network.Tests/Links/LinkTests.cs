@@ -8,6 +8,7 @@ public sealed class LinkTests
     private static readonly GroupId Group = new(5);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Messages_arrive_in_order_and_whole() =>
         TestNetwork.Play(async town =>
         {

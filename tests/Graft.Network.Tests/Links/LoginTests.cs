@@ -199,6 +199,7 @@ public sealed class LoginTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_proof_is_neither_the_client_key_nor_its_stored_hash()
     {
         Credential credential = Credential.OfUser("ada", "correct horse");

@@ -9,6 +9,7 @@ public sealed class SnapshotTests
     private static readonly EntryId Last = EntryId.Of(4, 1000);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_snapshot_arrives_whole() =>
         TestNetwork.Play(async town =>
         {
@@ -71,6 +72,7 @@ public sealed class SnapshotTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true, 3.8, 4.2)]
     [InlineData(false, 0.2, 0.4)]
     public void The_rate_holds_only_while_the_node_writes(bool writes, double least, double most) =>
@@ -171,6 +173,7 @@ public sealed class SnapshotTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_stalled_transfer_is_aborted_on_both_sides() =>
         TestNetwork.Play(async town =>
         {
@@ -196,6 +199,7 @@ public sealed class SnapshotTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Cancelling_closes_the_connection_and_the_source() =>
         TestNetwork.Play(async town =>
         {

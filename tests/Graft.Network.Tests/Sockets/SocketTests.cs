@@ -31,6 +31,7 @@ public sealed class SocketTests : IDisposable
     [InlineData("plain", "both")]
     [InlineData("both", "both")]
     [InlineData("both", "tls")]
+    [Trait("Tier", "All")]
     public async Task Nodes_talk_while_their_cluster_changes_over_to_tls(string first, string second)
     {
         using var certificates = new Certificates();
@@ -139,6 +140,7 @@ public sealed class SocketTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_certificate_without_a_subject_is_reported_by_its_names()
     {
         using var certificates = new Certificates();

@@ -13,6 +13,7 @@ public sealed class PageOverlayTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_overlay_matches_a_plain_file_through_edits_discards_seals_and_rebases()
     {
         for (int seed = 0; seed < TestTier.Size(quick: 60, all: 250, soak: 3000); seed++)

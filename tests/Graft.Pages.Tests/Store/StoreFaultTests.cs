@@ -16,6 +16,7 @@ public sealed class StoreFaultTests
     private static readonly int CallStride = TestTier.Size(5, 1);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
     public void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder order) =>
@@ -39,6 +40,7 @@ public sealed class StoreFaultTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(DiskCall.Flush)]
     [InlineData(DiskCall.FlushDirectory)]
     [InlineData(DiskCall.Write)]

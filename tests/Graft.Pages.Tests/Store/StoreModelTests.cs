@@ -12,6 +12,7 @@ public sealed class StoreModelTests
     public static TheoryData<int> PageSizes => [512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void The_store_matches_the_model_across_repeated_crashes(ulong seed)
     {

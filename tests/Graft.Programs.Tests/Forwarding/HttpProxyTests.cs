@@ -37,6 +37,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_application_receives_the_request_unchanged()
     {
         string seen = "";
@@ -92,6 +93,7 @@ public sealed class HttpProxyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Request_bodies_are_streamed_without_buffering()
     {
         var heard = new TaskCompletionSource();

@@ -42,6 +42,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]
@@ -222,6 +223,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true, null, HttpStatusCode.OK)]
     [InlineData(false, null, HttpStatusCode.OK)]
     [InlineData(true, "The disk is full.", HttpStatusCode.BadGateway)]
@@ -267,6 +269,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
@@ -319,6 +322,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("GET", true, 2)]
     [InlineData("GET", false, 1)]
     [InlineData("DELETE", true, 1)]

@@ -15,6 +15,7 @@ public sealed class FollowerBackupTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_followers_backup_contains_the_latest_acknowledged_commit()
     {
         await using GraftNode leader = await StartAsync("leader", join: null);

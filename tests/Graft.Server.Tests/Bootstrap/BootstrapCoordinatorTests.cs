@@ -14,6 +14,7 @@ public sealed class BootstrapCoordinatorTests
     private static readonly NodeAddress[] Three = [new("a", 1), new("b", 1), new("c", 1)];
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Exactly_one_node_bootstraps_in_any_start_order()
     {
         for (ulong seed = 1; seed <= 200; seed++)
@@ -65,6 +66,7 @@ public sealed class BootstrapCoordinatorTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_unreachable_peer_blocks_bootstrap_indefinitely() =>
         WorldContext.Run(
             1,

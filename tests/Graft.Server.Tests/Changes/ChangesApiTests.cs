@@ -37,6 +37,7 @@ public sealed class ChangesApiTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("rows=false", "insert")]
     [InlineData("rows=0&from=now", "insert")]
     [InlineData("rows=true&from=now", "reset")]

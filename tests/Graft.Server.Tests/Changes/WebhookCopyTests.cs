@@ -16,6 +16,7 @@ public sealed class WebhookCopyTests
         + "INSERT INTO big(v) SELECT hex(zeroblob(3000)) FROM n";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1UL, null)]
     [InlineData(2UL, "orders")]
     public async Task A_copy_survives_migrations_and_a_low_body_limit(ulong seed, string? table)
@@ -63,6 +64,7 @@ public sealed class WebhookCopyTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(1)]
     public async Task A_blocked_webhook_of_the_previous_release_continues_and_repeats_the_same_messages(int accepted)
@@ -101,6 +103,7 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_body_limit_that_is_lowered_during_a_transaction_causes_no_duplicates()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
@@ -120,6 +123,7 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Offsets_identify_accepted_changes_that_are_repeated_in_smaller_parts()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();

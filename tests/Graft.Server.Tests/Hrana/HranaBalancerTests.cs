@@ -7,6 +7,7 @@ namespace Graft.Server.Tests;
 /// Tests libSQL clients behind a round-robin load balancer. The test client behaves like the Go and Rust clients: it
 /// sends the latest baton, and switches permanently to any other address that a response names.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class HranaBalancerTests : IAsyncLifetime
 {
     private static readonly Uri Balancer = new("http://10.0.0.1:8080");

@@ -128,6 +128,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
     /// <summary>Reads 400 rows of 50,000 bytes each, which exceeds the 16 MiB limit on non-cursor responses.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("ROLLBACK")]
     [InlineData("BEGIN TRANSACTION READONLY")]
     [InlineData("BEGIN")]
@@ -166,6 +167,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("{", "invalid Hrana JSON")]
     [InlineData("[]", "expected an object")]
     [InlineData("""{"requests":[{"type":"dance"}]}""", "unknown request type 'dance'")]
@@ -290,6 +292,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("sequence", "TEXT", "TEXT")]
     [InlineData("sequence", "TEXT NOT NULL", "")]
     [InlineData("batch", "TEXT", "TEXT")]

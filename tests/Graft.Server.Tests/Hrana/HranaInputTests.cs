@@ -13,6 +13,7 @@ public sealed partial class HranaInputTests
     private const int Inputs = 400;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Three_nodes_answer_libSQL_as_SQLite_does_and_have_its_rows()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);

@@ -248,6 +248,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Streams_that_wait_for_the_write_lock_leave_the_socket_to_the_holder(bool usesFollower)

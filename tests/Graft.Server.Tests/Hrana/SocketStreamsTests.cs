@@ -12,6 +12,7 @@ public sealed class SocketStreamsTests
     private const string Fire = "UPDATE t SET a = 1";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(nameof(HranaKind.Sequence))]
     [InlineData(nameof(HranaKind.Batch))]
     [InlineData(nameof(HranaKind.OpenCursor))]

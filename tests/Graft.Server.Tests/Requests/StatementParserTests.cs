@@ -137,6 +137,7 @@ public sealed class StatementParserTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Fuzzed_input_is_parsed_or_rejected_with_400()
     {
         var random = new Random(1);

@@ -27,6 +27,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     // One letter for each admitted account: none, read, write, both, table-level, admin. A dot means denied, and a star
     // means that unauthenticated clients are admitted.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("GET", "/livez", null, "*nrwbta")]
     [InlineData("GET", "/readyz", null, "*nrwbta")]
     [InlineData("GET", "/status", null, ".nrwbta")]
@@ -154,6 +155,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(CallMethod.Describe, "nrwbta")]
     [InlineData(CallMethod.Ready, "nrwbta")]
     [InlineData(CallMethod.ListMembers, "nrwbta")]

@@ -6,6 +6,7 @@ namespace Graft.Server.Tests;
 public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_user_is_made_changed_and_removed_with_its_tokens()
     {
         await cluster.SetAsync("root", "admin");

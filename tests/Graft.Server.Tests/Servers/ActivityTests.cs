@@ -12,6 +12,7 @@ public sealed class ActivityTests
     private const string Path = "/api/v1/activity?timeout=90s";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("write", "/db/execute?timeout=1h")]
     [InlineData("query", "/db/query?timeout=1h&db_timeout=1h")]
     [InlineData("query", "/db/query?timeout=1h&db_timeout=1h&format=ndjson")]
@@ -167,6 +168,7 @@ public sealed class ActivityTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_endless_queued_write_keeps_its_step_budget()
     {
         await using SqliteServer server = await StartAsync();

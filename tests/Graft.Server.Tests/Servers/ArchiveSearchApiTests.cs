@@ -6,6 +6,7 @@ using Graft.Consensus;
 
 namespace Graft.Server.Tests;
 
+[Trait("Tier", "All")]
 public sealed class ArchiveSearchApiTests : IDisposable
 {
     private const string Search = "/api/v1/archive/search";

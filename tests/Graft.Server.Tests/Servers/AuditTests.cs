@@ -21,6 +21,7 @@ public sealed class AuditTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Administrative_HTTP_requests_are_logged_without_secrets()
     {
         await SendAsync("POST", "/db/execute", """["CREATE TABLE t(a)"]""");

@@ -48,6 +48,7 @@ public sealed class ConnectionLimiterTests
     /// Without a shared limit, each unauthenticated connection could make the server buffer half a megabyte.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Incomplete_request_headers_share_a_small_memory_budget()
     {
         await using TestServer server = await TestServer.StartAsync();

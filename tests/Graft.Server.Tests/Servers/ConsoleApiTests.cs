@@ -94,6 +94,7 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT * FROM orders WHERE id = ?", "SEARCH orders USING INTEGER PRIMARY KEY (rowid=?)")]
     [InlineData("SELECT * FROM orders WHERE id = ?2", "SEARCH orders USING INTEGER PRIMARY KEY (rowid=?)")]
     [InlineData("UPDATE orders SET sum = :sum", "SCAN orders")]

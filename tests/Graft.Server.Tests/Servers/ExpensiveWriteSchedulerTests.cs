@@ -13,6 +13,7 @@ public sealed class ExpensiveWriteSchedulerTests
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 500000) SELECT max(i) FROM n";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("http")]
     [InlineData("http, as many steps as usual")]
     [InlineData("native")]
@@ -93,6 +94,7 @@ public sealed class ExpensiveWriteSchedulerTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects)]
     [InlineData(ReplicationMode.Statements)]
     public async Task A_commit_keeps_its_budget_and_waits_only_if_its_transaction_took_many_steps(ReplicationMode mode)

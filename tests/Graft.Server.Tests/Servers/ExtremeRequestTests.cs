@@ -56,6 +56,7 @@ public sealed class ExtremeRequestTests
     private static CancellationToken Bound => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Generated_hrana_messages_are_read_or_rejected()
     {
         foreach (int seed in Seeds(500))
@@ -77,6 +78,7 @@ public sealed class ExtremeRequestTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Generated_requests_never_cause_an_internal_error()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();

@@ -20,6 +20,7 @@ public sealed class GivenUpCallTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_query_stops_when_its_client_cancels_or_disconnects(bool cancels)

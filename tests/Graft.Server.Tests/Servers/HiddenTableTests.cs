@@ -65,6 +65,7 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
     public async Task No_endpoint_reveals_the_schema_of_an_unreadable_table(string sql)
     {

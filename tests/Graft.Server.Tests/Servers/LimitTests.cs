@@ -79,6 +79,7 @@ public sealed class LimitTests : IAsyncLifetime
 
     /// <summary>rqlite's shell appends this pragma to every dump that it restores.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0, "OFF")]
     [InlineData(0, "ON")]
     [InlineData(600_000, "OFF")]

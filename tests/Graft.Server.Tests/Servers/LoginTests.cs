@@ -8,6 +8,7 @@ using Graft.Testing;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests authentication, and the expiry and revocation of credentials.</summary>
+[Trait("Tier", "All")]
 public sealed class LoginTests : IAsyncLifetime
 {
     private const string Ask = "/db/query?level=none&q=SELECT+1";

@@ -9,6 +9,7 @@ public sealed class LongSchemaTests(SecuredServer cluster) : IClassFixture<Secur
     private const int Columns = 2_000;
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_whole_schema_is_returned()
     {
         await cluster.SetAsync("root", "admin");

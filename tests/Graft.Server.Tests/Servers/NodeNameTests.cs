@@ -25,6 +25,7 @@ public sealed class NodeNameTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(null)]
     [InlineData("ann")]
     public async Task An_existing_node_is_not_renamed(string? name)
@@ -36,6 +37,7 @@ public sealed class NodeNameTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_configured_name_replaces_the_default_name_permanently()
     {
         var disk = new MemoryDisk();

@@ -50,6 +50,7 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects, "failed")]
     [InlineData(ReplicationMode.Statements, "unknown")]
     public async Task A_restart_never_turns_a_failure_into_a_success(ReplicationMode mode, string outcome)
@@ -127,6 +128,7 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_request_that_commits_resolves_to_the_results_of_its_statements()
     {
         // Under statement replication, a commit is in the log before its slow replay begins.
@@ -170,6 +172,7 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_restricted_user_sees_only_the_outcomes_of_their_own_writes()
     {
         await cluster.SetAsync("full", "read", "write");

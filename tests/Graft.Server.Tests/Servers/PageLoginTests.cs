@@ -43,6 +43,7 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("""{"name":"ada","password":"wrong horse"}""", 401)]
     [InlineData("""{"name":"nobody","password":"correct horse"}""", 401)]
     [InlineData("""{"token":"graft_1_2"}""", 401)]

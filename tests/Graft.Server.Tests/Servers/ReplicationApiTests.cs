@@ -13,6 +13,7 @@ public sealed class ReplicationApiTests
     private const string Fill = """["CREATE TABLE t(a)", "INSERT INTO t VALUES (1)"]""";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Statements, ReplicationMode.Effects)]
     [InlineData(ReplicationMode.Effects, ReplicationMode.Statements)]
     public async Task The_option_chooses_the_mode_of_a_new_cluster_only(ReplicationMode first, ReplicationMode later)

@@ -41,6 +41,7 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Resolve_returns_the_response_of_the_write_only_to_a_user_who_may_see_it()
     {
         await cluster.SetAsync("writer", "read", "write");

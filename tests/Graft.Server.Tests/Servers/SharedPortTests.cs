@@ -189,6 +189,7 @@ public sealed class SharedPortTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Both_plaintext_and_TLS_are_served_during_migration_to_TLS()
     {
         using var certificates = new Certificates();

@@ -33,6 +33,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
     /// <summary>The queries that SQLAlchemy, Django, Rails and others use to list tables.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "SELECT name FROM sqlite_master WHERE type='table' AND name NOT LIKE 'sqlite~_%' ESCAPE '~' ORDER BY name",
         "[[\"t\"]]"
@@ -281,6 +282,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("/db/execute")]
     [InlineData("/db/execute?queue&wait")]
     public async Task Tens_of_thousands_of_rows_go_in_one_request(string path)
@@ -308,6 +310,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
     /// <summary>Rows such as photos and documents can exceed the maximum size of a log entry.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("/db/execute")]
     [InlineData("/db/request")]
     [InlineData("/db/execute?queue&wait")]
@@ -335,6 +338,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_blob_of_several_megabytes_may_be_an_array_of_bytes()
     {
         await Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
@@ -356,6 +360,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_dump_of_many_megabytes_is_loaded_as_a_whole_by_whatever_node()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
@@ -425,6 +430,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("/db/backup", "/db/load")]
     [InlineData("/db/backup?vacuum&fmt=delete", "/boot")]
     [InlineData("/db/backup?compress&noleader", "/db/load?timings")]
@@ -790,6 +796,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Three_nodes_hold_the_same_rows_whatever_the_statement()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
@@ -855,6 +862,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Timed_out_forwarded_writes_apply_at_most_once_and_can_be_resolved()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
@@ -908,6 +916,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     /// clients.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Unread_responses_share_a_memory_limit_until_disconnect()
     {
         const string Long = """["SELECT printf('%.12000000c', 'x')"]""";

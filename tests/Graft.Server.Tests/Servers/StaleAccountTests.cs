@@ -135,6 +135,7 @@ public sealed class StaleAccountTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_node_that_lost_its_database_serves_nobody_until_it_catches_up_even_after_restarts()
     {
         string token = await JoinAndStopAsync();
@@ -228,6 +229,7 @@ public sealed class StaleAccountTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("NoCluster")]
     [InlineData("Witness")]
     [InlineData("Removed")]

@@ -17,6 +17,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
     private GraftServer Server => cluster.First.Server;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(100, 401)]
     [InlineData(129, 401)]
     [InlineData(5_000, 413)]
@@ -29,6 +30,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("""{"token":"graft_0\n1"}""")]
     [InlineData("""{"name":"no\nbody","password":"wrong"}""")]
     public async Task Credentials_with_a_line_break_are_rejected(string body) =>
@@ -156,6 +158,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
 
     /// <summary>An eavesdropper sees no password and cannot replay the proof.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(SecuredServer.Password, "GET", "/status", true)]
     [InlineData("wrong", "GET", "/status", false)]
     [InlineData(SecuredServer.Password, "GET", "/nodes", false)]

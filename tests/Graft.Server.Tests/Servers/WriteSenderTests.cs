@@ -69,6 +69,7 @@ public sealed class WriteSenderTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("remove", "user ada no longer exists")]
     [InlineData("revoke", "was revoked")]
     [InlineData("password", "the password of ada has changed")]

@@ -30,6 +30,7 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("BEGIN")]
     [InlineData("begin immediate transaction;")]
     [InlineData("BEGIN DEFERRED")]

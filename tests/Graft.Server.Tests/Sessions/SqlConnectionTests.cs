@@ -60,6 +60,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     /// Each string is one client request. The stored values must match those of a single SQLite connection.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "[7]",
         "INSERT INTO parent VALUES (7)",

@@ -120,6 +120,7 @@ public sealed class TransactionApiTests
     /// Reads 400 rows of 50,000 bytes each, which exceeds the 16 MiB limit on responses other than NDJSON.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_NDJSON_result_is_unlimited_and_is_validated_at_commit()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();

@@ -97,6 +97,7 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Permissions_are_enforced_over_the_client_protocol()
     {
         await MakeAsync("by_client");

@@ -7,6 +7,7 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>Applies the stream of row changes to an empty database, which must equal the original.</summary>
 /// <remarks><c>GRAFT_SQL_SCRIPTS=1000</c> runs a thousand generated scripts.</remarks>
+[Trait("Tier", "All")]
 public sealed class ChangeOracleTests
 {
     private const string Thousand = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<1000)";

@@ -7,6 +7,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class ChangeSchemaTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Mirrors_of_all_tables_of_one_table_and_of_a_restricted_user_survive_migrations()
     {
         for (ulong seed = 1; seed <= TestTier.Size(quick: 2UL, all: 8UL); seed++)

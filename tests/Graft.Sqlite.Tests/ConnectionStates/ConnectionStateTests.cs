@@ -148,6 +148,7 @@ public sealed class ConnectionStateTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Recreating_many_rows_costs_the_request_no_steps() => StateClient.Play(Schema, static async client =>
         {
             await client.SucceedAsync(

@@ -77,6 +77,7 @@ public sealed class StateDifferentialTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 40))];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void Results_errors_and_contents_match(int seed) => StateClient.Play(Schema, async client =>
         {

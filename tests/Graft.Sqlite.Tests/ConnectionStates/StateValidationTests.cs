@@ -6,6 +6,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class StateValidationTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Effects)]
     [InlineData("CREATE TABLE main.x(a)")]
     [InlineData("CREATE TABLE x AS SELECT * FROM _graft_setting")]
@@ -35,6 +36,7 @@ public sealed class StateValidationTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task A_state_grants_no_permissions()
     {

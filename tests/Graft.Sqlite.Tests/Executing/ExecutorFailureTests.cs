@@ -22,6 +22,7 @@ public sealed class ExecutorFailureTests
 
     /// <summary>A second database receives only the commands that weren't hit, and must stay the same.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public async Task An_exception_at_any_point_of_an_execution_costs_only_that_request(ulong seed)
     {

@@ -41,6 +41,7 @@ public sealed class SwitchCommandTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("older rules", RejectReason.Malformed, "Upgrade all members")]
     [InlineData("existing cluster", RejectReason.Malformed, "already replicates statements")]
     [InlineData("truncated", RejectReason.Malformed, "Expected")]

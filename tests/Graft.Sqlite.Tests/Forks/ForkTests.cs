@@ -9,6 +9,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class ForkTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, false)]
@@ -72,6 +73,7 @@ public sealed class ForkTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_fork_finds_its_pages_in_a_WAL_whose_index_has_several_blocks()
     {
         using var database = new ForkedDatabase();
@@ -138,6 +140,7 @@ public sealed class ForkTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void Forks_are_lost_if_their_pages_cannot_be_saved_and_the_writer_continues(bool isDiskFull)
@@ -229,6 +232,7 @@ public sealed class ForkTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Forks_are_read_on_other_threads_while_the_writer_commits_and_checkpoints()
     {
         using var database = new ForkedDatabase();

@@ -9,6 +9,7 @@ public sealed class BatchTests
     private const string State = "SELECT changes(), total_changes(), last_insert_rowid(), random()";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT OR ROLLBACK INTO t(x) VALUES (50), (1)")]
     [InlineData("INSERT OR ABORT INTO t(x) VALUES (50), (1)")]
     [InlineData("INSERT OR FAIL INTO t(x) VALUES (50), (1)")]
@@ -192,6 +193,7 @@ public sealed class BatchTests
 
     /// <summary>A statement prepared against an older schema takes two extra steps to detect that.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TABLE other(x)")]
     [InlineData("ALTER TABLE t ADD COLUMN y DEFAULT 5")]
     [InlineData("CREATE INDEX i ON t(x)")]
@@ -328,6 +330,7 @@ public sealed class BatchTests
     /// restart.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("BEGIN; ANALYZE; ROLLBACK")]
     [InlineData("DELETE FROM sqlite_stat1")]
     [InlineData("UPDATE sqlite_stat1 SET stat='10 1' WHERE idx='ib'")]

@@ -10,6 +10,7 @@ public sealed class DivergenceTests
     private const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20) ";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("randomblob(8+8)")]
     [InlineData("random ()")]
     [InlineData("random/**/()")]
@@ -135,6 +136,7 @@ public sealed class DivergenceTests
     /// SQLite makes the index write later, after its tables are gone, and then rejects the next savepoint.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("BEGIN; {0}; INSERT OR ROLLBACK INTO t SELECT a FROM t; COMMIT")]
     [InlineData("BEGIN; {0}; ROLLBACK")]
     [InlineData("{0}; SELECT missing")]
@@ -317,6 +319,7 @@ public sealed class DivergenceTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TABLE g(a, b AS (random()))")]
     [InlineData("CREATE INDEX i ON t(random())")]
     [InlineData("CREATE INDEX i ON t(a) WHERE random() > 0")]
@@ -383,6 +386,7 @@ public sealed class DivergenceTests
     /// everywhere.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task ABudgetEndsTheSameStatementsOnEveryNodeAsync()
     {
         var script = new List<SqlRequest>
@@ -458,6 +462,7 @@ public sealed class DivergenceTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT INTO t(rowid, x) VALUES (9223372036854775807, 1)")]
     [InlineData(
         "INSERT INTO t(rowid, x) VALUES (9223372036854775806, 1); INSERT INTO t(x) VALUES (2); "

@@ -20,6 +20,7 @@ public sealed class PageVfsTests
         + " || (SELECT ' ' || total(id) FROM r WHERE low < 500)";
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Replicas_and_reused_readers_see_what_plain_SQLite_computes_for_random_transactions()
     {
         for (int seed = 0; seed < TestTier.Size(quick: 3, all: 12, soak: 150); seed++)

@@ -21,6 +21,7 @@ public sealed class DamageRepairTests
     private long _freeBytes = DiskBytes;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects, 1, "a", false)]
     [InlineData(ReplicationMode.Effects, 1, "a", true)]
     [InlineData(ReplicationMode.Effects, 3, "a", true)]

@@ -5,6 +5,7 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the disk space of quorums, backups and loads. Sizes are in units of the test cluster.</summary>
 [Trait(TestReplication.Trait, TestReplication.Effects)]
+[Trait("Tier", "All")]
 public sealed class DiskGovernorTests
 {
     private const int Unit = FiniteDiskCluster.Unit;

@@ -373,6 +373,7 @@ public sealed class EffectsClusterTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_large_load_survives_a_leader_change_and_leaves_nothing_behind_if_it_is_canceled(bool cancels) =>

@@ -80,6 +80,7 @@ public sealed class ModeChangeTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Statements, ReplicationMode.Effects)]
     [InlineData(ReplicationMode.Effects, ReplicationMode.Statements)]
     [InlineData(ReplicationMode.Effects, ReplicationMode.Effects)]
@@ -105,6 +106,7 @@ public sealed class ModeChangeTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_power_loss_during_the_switch_leaves_the_old_or_the_new_stateAsync()
     {
         await using DrivenReplica replica = await DrivenReplica.CreateAsync(ReplicationMode.Statements);

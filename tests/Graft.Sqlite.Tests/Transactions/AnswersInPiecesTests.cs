@@ -5,6 +5,7 @@ using Graft.Tests;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests results of unbounded size, inside transactions and for remote clients.</summary>
+[Trait("Tier", "All")]
 public sealed class AnswersInPiecesTests
 {
     private const string Rows =

@@ -13,6 +13,7 @@ public sealed class ChangedTableTests
 
     /// <summary>Each case is a request of several statements, which must behave as in SQLite.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("DROP TABLE t", "CREATE TABLE t(b TEXT, a TEXT)", "INSERT INTO t VALUES ('b', 'a')")]
     [InlineData("ALTER TABLE t DROP COLUMN a", "ALTER TABLE t ADD COLUMN a", "INSERT INTO t VALUES ('b', 'a')")]
     [InlineData("ALTER TABLE t RENAME COLUMN a TO c", "INSERT INTO t VALUES ('c', 'b')")]

@@ -28,6 +28,7 @@ public sealed class GeneratedIdTests
 
     /// <summary>A single client gets the same IDs and results as in SQLite.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "INSERT INTO t(a) VALUES ('x')",
         "INSERT INTO t(a) VALUES ('y') RETURNING id, a",

@@ -12,6 +12,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class GeneratedTransactionTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task AnyTransactionCommitsWhereNothingHasChangedAsync()
     {
         ulong first = Number("GRAFT_SQL_SEED", 1);

@@ -139,6 +139,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Abandoned_transactions_are_cleaned_up_after_their_deadline() =>
         Play(
             static async (world, at) =>
@@ -205,6 +206,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void A_long_transaction_does_not_delay_checkpoints() =>
         Play(

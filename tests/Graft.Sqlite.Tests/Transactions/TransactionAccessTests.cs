@@ -75,6 +75,7 @@ public sealed class TransactionAccessTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task ALongTransactionArrivesInPartsAsync()
     {
         await using TestDatabase database = await OpenAsync("read,write");

@@ -38,6 +38,7 @@ public sealed class TransactionTests
 
     /// <summary>Another client's write has changed a result that this client received.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT balance FROM account WHERE id=1", "UPDATE account SET balance=99 WHERE id=1")]
     [InlineData("SELECT id FROM account WHERE balance BETWEEN 20 AND 200", "INSERT INTO account VALUES (9, 'new', 30)")]
     [InlineData("SELECT id FROM account WHERE balance BETWEEN 20 AND 200", "DELETE FROM account WHERE id=2")]

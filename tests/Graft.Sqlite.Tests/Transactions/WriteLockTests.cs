@@ -16,6 +16,7 @@ public sealed class WriteLockTests
     private static readonly SqlTransactionOptions Locking = new() { TakesWriteLock = true };
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     [InlineData("abc")]
@@ -65,6 +66,7 @@ public sealed class WriteLockTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(Add, Read, "1")]
     [InlineData("CREATE TABLE u AS SELECT 7", "SELECT * FROM u", "7")]
     [InlineData("DELETE FROM t", "INSERT OR ROLLBACK INTO t VALUES (1, 5) RETURNING n", "5")]
@@ -204,6 +206,7 @@ public sealed class WriteLockTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a", false)]
     [InlineData("b", false)]
     [InlineData("a", true)]
@@ -269,6 +272,7 @@ public sealed class WriteLockTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     public void Waiters_have_their_own_limit_and_leave_room_for_other_transactions(string node) =>
@@ -289,6 +293,7 @@ public sealed class WriteLockTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     public void The_time_in_which_a_holders_call_runs_does_not_count(string node) =>

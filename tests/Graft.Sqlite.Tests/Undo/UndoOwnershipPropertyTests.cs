@@ -10,6 +10,7 @@ namespace Graft.Sqlite.Tests;
 /// A member row stores nothing that identifies it, and its role is one of two values, so a newer row often equals an
 /// older one. Only the model knows its identity: the names of its user and its team.
 /// </remarks>
+[Trait("Tier", "All")]
 public sealed class UndoOwnershipPropertyTests
 {
     private const string Members = "SELECT u.name||' in '||t.name, m.role FROM m JOIN u ON u.id=m.u JOIN t ON t.id=m.t";

@@ -11,6 +11,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class UndoPropertyTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(UndoEvidence.None)]
     [InlineData(UndoEvidence.Hooks)]
     [InlineData(UndoEvidence.Replay)]

@@ -5,6 +5,7 @@ namespace Graft.Storage.Tests.Disks;
 /// respond to its client. A test is skipped, with the reason, if the machine can't produce its fault.
 /// </summary>
 [Trait("kind", "real-faults")]
+[Trait("Tier", "All")]
 public sealed class RealFaultTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

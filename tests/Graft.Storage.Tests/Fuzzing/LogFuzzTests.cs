@@ -7,6 +7,7 @@ namespace Graft.Storage.Tests.Fuzzing;
 /// For any directory contents, opening the log must either throw a documented exception, or yield a log that the core
 /// accepts and whose entries are all readable.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class LogFuzzTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Graft.Storage.Tests.Snapshots;
 
 namespace Graft.Storage.Tests.Fuzzing;
 
+[Trait("Tier", "All")]
 public sealed class SnapshotFuzzTests
 {
     private static readonly Lazy<byte[][]> Bases = new(() => [File(0), File(5), File(100), File(3000)]);

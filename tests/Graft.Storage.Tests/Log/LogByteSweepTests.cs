@@ -12,6 +12,7 @@ namespace Graft.Storage.Tests.Log;
 /// GRAFT_SWEEP_BITS (default 1, at most 8) sets how many bits of each byte are flipped in turn. A full sweep takes
 /// several minutes.
 /// </remarks>
+[Trait("Tier", "All")]
 public sealed class LogByteSweepTests
 {
     // Bytes inside a large payload are equivalent, so only a sample of them is flipped.

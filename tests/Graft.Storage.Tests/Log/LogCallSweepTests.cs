@@ -7,6 +7,7 @@ using static Graft.Storage.Tests.Log.LogFixture;
 namespace Graft.Storage.Tests.Log;
 
 /// <summary>Runs a scripted history repeatedly, injecting a fault into each disk call in turn.</summary>
+[Trait("Tier", "All")]
 public sealed class LogCallSweepTests
 {
     /// <summary>

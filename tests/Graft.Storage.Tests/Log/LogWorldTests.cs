@@ -42,6 +42,7 @@ public sealed class LogWorldTests
         };
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Found))]
     public void A_seed_that_failed_once(ulong seed, string found)
     {
@@ -51,6 +52,7 @@ public sealed class LogWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Many_histories_lose_nothing_and_invent_nothing() =>
         RunSeeds(300, TestTier.Size(quick: 320UL, all: 360UL, soak: 420UL), new LogRunSettings());
 
@@ -58,6 +60,7 @@ public sealed class LogWorldTests
     /// Data lost to misdirected or dropped writes is reported as lost, and wrong data is never returned.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public void Data_lost_to_dropped_or_misdirected_writes_is_reported() =>
         Assert.InRange(RunSeeds(320, 380, new LogRunSettings { AllowsFalseWrites = true }), 20, long.MaxValue);
 
@@ -116,6 +119,7 @@ public sealed class LogWorldTests
         };
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(FoundWithRot))]
     public void A_seed_that_failed_once_with_rot(ulong seed, string found)
     {
@@ -126,6 +130,7 @@ public sealed class LogWorldTests
 
     /// <summary>Seeds that once failed with lost or misdirected writes.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         257,
         "the write of a segment's last batch was lost, and only the next segment, whose first batch was cut short, "
@@ -140,6 +145,7 @@ public sealed class LogWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Corruption_is_reported_or_harmless()
     {
         long losses = 0;
@@ -154,6 +160,7 @@ public sealed class LogWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic()
     {
         ulong digest = LogWorld.Run(7, new LogRunSettings()).Digest;

@@ -13,6 +13,7 @@ public sealed class SnapshotCallSweepTests
     /// Cuts power at each call, and checks all or many subsets of the pending writes, both complete and torn.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
     public void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder journal)
@@ -30,6 +31,7 @@ public sealed class SnapshotCallSweepTests
     /// A fault either fails the store permanently or has no effect. The next start finds all published snapshots.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(DiskFault.Fail)]
     [InlineData(DiskFault.NoSpace)]
     [InlineData(DiskFault.ShortRead)]

@@ -12,6 +12,7 @@ public sealed class ModelTests
     private static readonly int Seeds = TestTier.Size(quick: 100, all: 300, soak: 20_000);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(512, false)]
     [InlineData(65536, false)]
     [InlineData(512, true)]

@@ -1,6 +1,7 @@
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests commands that a user runs alongside the application with <c>graft exec</c>.</summary>
+[Trait("Tier", "All")]
 public sealed class ExecTests : IDisposable
 {
     private readonly ProgramFolder _folder = new();

@@ -32,6 +32,7 @@ public sealed class ExecUserTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("$GRAFT id -un > output; cat output", $"{Other}\n", "")]
     [InlineData("mkdir -m 700 closed; cd closed; $GRAFT id", "", $"The command runs as {Other}, who can't access ")]
     public void A_command_of_root_runs_as_the_program_s_user(string line, string output, string errors)

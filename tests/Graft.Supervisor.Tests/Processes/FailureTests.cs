@@ -30,6 +30,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_commit_that_the_node_refuses_is_an_error_without_effect()
     {
         using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);
@@ -66,6 +67,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_commit_whose_process_dies_before_the_decision_is_undone_when_others_write()
     {
         using NodeDouble node = _folder.Start(
@@ -104,6 +106,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void At_the_end_of_the_lease_every_process_of_the_program_ends()
     {
         _folder.Lease = TimeSpan.FromSeconds(1);
@@ -135,6 +138,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void After_the_supervisor_is_killed_its_program_ends_before_the_next_one_starts_and_no_commit_is_lost()
     {
         for (int run = 0; run < 4; run++)
@@ -180,6 +184,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_abandoned_commit_is_undone_even_if_no_write_follows()
     {
         using NodeDouble node = _folder.Start(
@@ -218,6 +223,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_node_is_notified_of_the_exit_even_if_it_reads_late()
     {
         _folder.PauseTimers();
@@ -272,6 +278,7 @@ public sealed class FailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_leftover_WAL_is_included_in_the_first_commit()
     {
         using (

@@ -11,6 +11,7 @@ public sealed class FoundTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Unreplicated_databases_and_directories_are_reported_once_however_briefly_they_are_open()
     {
         _folder.Options = ["--exclude", "cache"];
@@ -92,6 +93,7 @@ public sealed class FoundTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_unsupervised_process_that_can_write_to_the_database_is_reported()
     {
         using NodeDouble node = _folder.Start("python3", "-c", ProgramFolder.Shell);

@@ -3,6 +3,7 @@ using Graft.Testing;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Runs real SQLite applications that create their own database, in every journal and locking mode.</summary>
+[Trait("Tier", "All")]
 public sealed class JournalModeTests : IDisposable
 {
     private const string Exclusive = "pragma locking_mode=exclusive;";
@@ -40,7 +41,6 @@ public sealed class JournalModeTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("pragma journal_mode=delete")]
     [InlineData(Exclusive + "pragma journal_mode=truncate")]
     [InlineData(Exclusive + "pragma journal_mode=wal")]
@@ -54,7 +54,6 @@ public sealed class JournalModeTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("pragma journal_mode=delete")]
     [InlineData("pragma journal_mode=persist")]
     public void Writers_that_are_killed_at_any_moment_lose_no_confirmed_commit(string mode)

@@ -3,6 +3,7 @@ using Graft.Testing;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Runs applications that open a connection for each statement, with <c>--keep-wal</c>.</summary>
+[Trait("Tier", "All")]
 public sealed class KeepWalTests : IDisposable
 {
     // A line that starts with ! is a shell command.
@@ -205,7 +206,6 @@ public sealed class KeepWalTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void Writers_that_are_killed_at_any_moment_lose_no_confirmed_commit()
     {
         File.WriteAllText(Path.Join(_folder.Folder, "killed.py"), Writers.Killed);

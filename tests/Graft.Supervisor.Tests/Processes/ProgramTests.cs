@@ -3,6 +3,7 @@ using System.Globalization;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Runs real SQLite applications under the real supervisor, with a healthy node.</summary>
+[Trait("Tier", "All")]
 public sealed class ProgramTests : IDisposable
 {
     private readonly ProgramFolder _folder = new();

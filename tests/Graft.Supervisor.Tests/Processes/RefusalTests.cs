@@ -1,6 +1,7 @@
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Operations that would make the file diverge from its replicas fail, and the reason is logged.</summary>
+[Trait("Tier", "All")]
 public sealed class RefusalTests : IDisposable
 {
     private readonly ProgramFolder _folder = new();

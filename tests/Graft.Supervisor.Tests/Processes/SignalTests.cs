@@ -29,6 +29,7 @@ public sealed class SignalTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_signal_never_fails_a_file_operation()
     {
         using NodeDouble node = _folder.Start("python3", "-c", Storm);

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Each system call that can change a database file is held or rejected.</summary>
+[Trait("Tier", "All")]
 public sealed class WriteCallTests : IDisposable
 {
     // Reads the name of a system call from each line of input and inserts a row. SQLite writes with that call: the

@@ -4,6 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests written ranges, pauses and back-pressure for the ordinary files of a replicated directory.</summary>
+[Trait("Tier", "All")]
 public sealed class WriteTrackingTests : IDisposable
 {
     // Executes each line of input, and prints one line in response.

@@ -154,6 +154,7 @@ public sealed class DigestTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Healthy_nodes_never_alarm_across_snapshots_restarts_and_learners() =>
         Play(
             async (world, alarms, made) =>

@@ -14,6 +14,7 @@ public sealed class DiskApplierTests
     // The whole contract as one property: regardless of data loss and batch boundaries, the state, sessions and results
     // match those of an in-memory state machine that never stopped.
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void Results_survive_data_loss_and_any_batching(ulong seed) => WorldContext.Run(seed, async world =>
         {

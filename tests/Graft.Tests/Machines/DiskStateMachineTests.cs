@@ -239,6 +239,7 @@ public sealed class DiskStateMachineTests
 
     // Nodes stop, lose power, restart and take snapshots while clients retry writes with unknown outcomes.
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void Every_write_is_applied_once_despite_data_loss(ulong seed) =>
         Play(

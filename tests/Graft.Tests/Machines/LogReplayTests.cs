@@ -25,6 +25,7 @@ public sealed class LogReplayTests
     /// The comparison includes the node's system state: sessions with cached results, addresses and the log time.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
     public void A_replay_that_stops_anywhere_has_the_state_of_a_node_that_stopped_there(ulong seed) =>
         MemoryCluster.Play(

@@ -25,6 +25,7 @@ public sealed class FaultTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_fault_is_reported_for_ten_minutes_after_the_node_has_lost_leadership() =>
         ToyCluster.Play(async cluster =>
         {

@@ -9,6 +9,7 @@ namespace Graft.Tests.Pipeline;
 public sealed class RealThreadTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(64)]
     public async Task Concurrent_writes_take_effect_once_and_receive_their_own_results(int callers)
