@@ -3,19 +3,9 @@ namespace Graft.Sqlite;
 /// <summary>Converts between pragma statements and the settings that last as long as a connection.</summary>
 internal static class ConnectionPragmas
 {
-    private static readonly (string Name, PragmaFlags Flag)[] All =
-    [
-        ("foreign_keys", PragmaFlags.ForeignKeysOff),
-        ("defer_foreign_keys", PragmaFlags.DeferForeignKeys),
-        ("recursive_triggers", PragmaFlags.RecursiveTriggers),
-        ("legacy_alter_table", PragmaFlags.LegacyAlterTable),
-        ("writable_schema", PragmaFlags.WritableSchema),
-        ("query_only", PragmaFlags.QueryOnly),
-    ];
-
     /// <summary>Returns the setting that a statement reads or changes, if any.</summary>
     internal static PragmaFlags FlagOf(StatementInfo statement) =>
-        statement.Kind == StatementKind.Pragma ? FlagOf(statement.Name) : PragmaFlags.None;
+        statement.Kind == StatementKind.Pragma ? PragmaDefinition.FlagOf(statement.Name) : PragmaFlags.None;
 
     /// <summary>Whether a statement changes one of the settings.</summary>
     internal static bool IsSet(StatementInfo statement) =>
@@ -50,7 +40,7 @@ internal static class ConnectionPragmas
             return null;
         }
 
-        SqlValue[] value = [SqlValue.FromInteger(IsOn(settings, flag) ? 1 : 0)];
+        SqlValue[] value = [SqlValue.FromInteger(PragmaDefinition.IsOn(settings, flag) ? 1 : 0)];
         return new SqlRows(0, [new SqlColumn(statement.Name, "", "")], value, 0, 0);
     }
 
@@ -58,11 +48,7 @@ internal static class ConnectionPragmas
     /// Returns the statements that change the settings on a node that ignores the connection's state.
     /// </summary>
     internal static IEnumerable<ConnectionStatement> Change(PragmaFlags from, PragmaFlags to) =>
-        All.Where(each => each.Flag != PragmaFlags.QueryOnly && (from ^ to).HasFlag(each.Flag))
-            .Select(each => ConnectionStatement.Of($"PRAGMA {each.Name}={(IsOn(to, each.Flag) ? "ON" : "OFF")}"));
-
-    private static PragmaFlags FlagOf(string name) => Array.Find(All, each => each.Name == name).Flag;
-
-    private static bool IsOn(PragmaFlags settings, PragmaFlags flag) =>
-        settings.HasFlag(flag) != (flag == PragmaFlags.ForeignKeysOff);
+        PragmaDefinition
+            .All.Where(each => each.Flag != PragmaFlags.QueryOnly && (from ^ to).HasFlag(each.Flag))
+            .Select(each => ConnectionStatement.Of(each.ToSql(to)));
 }

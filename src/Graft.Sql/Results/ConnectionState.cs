@@ -48,7 +48,8 @@ internal sealed record ConnectionState
 
     /// <summary>The number of bytes that <see cref="Write"/> produces.</summary>
     internal int Size =>
-        2
+        1
+        + SqlByteWriter.SizeOf((int)Pragmas)
         + sizeof(long)
         + SqlByteWriter.SizeOf(Changes)
         + SqlByteWriter.SizeOf(TotalChanges)

@@ -102,8 +102,8 @@ internal static class Pragmas
     };
 
     /// <summary>
-    /// Pragmas that change the behavior of statements and are off. Clients can't turn them on, except
-    /// <c>recursive_triggers</c> for the rest of a write request.
+    /// Pragmas that change the behavior of statements and are off. Clients can turn on only those that have a
+    /// <see cref="PragmaDefinition"/>.
     /// </summary>
     private static readonly HashSet<string> Off = new(StringComparer.OrdinalIgnoreCase)
     {

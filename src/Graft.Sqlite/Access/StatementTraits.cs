@@ -47,25 +47,8 @@ internal enum StatementTraits : long
     /// <summary>Writes directly to a view, to be handled by the view's triggers.</summary>
     ChangesView = 4096,
 
-    /// <summary>Disables foreign key enforcement.</summary>
-    SuspendsForeignKeys = 8192,
-
-    /// <summary>Re-enables foreign key enforcement.</summary>
-    ResumesForeignKeys = 16384,
-
-    /// <summary>Turns <c>writable_schema</c> on, as dumps from SQLite's shell do to add virtual tables.</summary>
-    OpensSchema = 32768,
-
-    /// <summary>Turns <c>writable_schema</c> off.</summary>
-    ClosesSchema = 65536,
-
-    /// <summary>
-    /// Leaves references to a table unchanged when the table is renamed (<c>legacy_alter_table=ON</c>).
-    /// </summary>
-    KeepsReferences = 131072,
-
-    /// <summary>Restores the default, in which renaming a table updates the references to that table.</summary>
-    FollowsReferences = 262144,
+    /// <summary>Sets a pragma for the rest of the request (<see cref="WriteAuthorizer.Switched"/>).</summary>
+    Switch = 8192,
 
     /// <summary>
     /// Builds an index, alters a table or gathers statistics, so the cost depends on the existing rows.
@@ -87,14 +70,6 @@ internal enum StatementTraits : long
     /// <summary>Calls <c>graft_id</c> to obtain rowids, which only interactive transactions may do.</summary>
     AsksForIds = 16777216,
 
-    /// <summary>
-    /// Turns <c>recursive_triggers</c> on: triggers can fire themselves, and replaced rows fire delete triggers.
-    /// </summary>
-    TriggersRecurse = 33554432,
-
-    /// <summary>Turns <c>recursive_triggers</c> off.</summary>
-    TriggersRunOnce = 67108864,
-
     /// <summary>Inserts into an FTS5 table directly, not through a trigger.</summary>
     InsertsFullText = 134217728,
 
@@ -115,17 +90,6 @@ internal enum StatementTraits : long
 
     /// <summary>May delete or overwrite values in the main schema's tables, directly or through a trigger.</summary>
     OverwritesMain = 1L << 50,
-
-    /// <summary>Any setting that applies to the rest of the request.</summary>
-    Switch =
-        SuspendsForeignKeys
-        | ResumesForeignKeys
-        | OpensSchema
-        | ClosesSchema
-        | KeepsReferences
-        | FollowsReferences
-        | TriggersRecurse
-        | TriggersRunOnce,
 
     /// <summary>Any of the three statements that begin or end a transaction.</summary>
     Transaction = Begins | Commits | RollsBack,

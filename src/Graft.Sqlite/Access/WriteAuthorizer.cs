@@ -65,6 +65,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     /// <summary>The traits seen since the last reset.</summary>
     internal StatementTraits Traits { get; set; }
 
+    /// <summary>The flag that the last statement with <see cref="StatementTraits.Switch"/> sets or clears.</summary>
+    internal (PragmaFlags Flag, bool IsSet) Switched { get; private set; }
+
     /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
 
@@ -374,7 +377,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             return Refuse(Rights.SchemaChangeError());
         }
 
-        Traits |= isOff ? StatementTraits.SuspendsForeignKeys : StatementTraits.ResumesForeignKeys;
+        Traits |= StatementTraits.Switch;
+        Switched = (PragmaFlags.ForeignKeysOff, isOff);
 
         // SQLite counts violations only while foreign keys are enforced, so after a switch the count no longer shows
         // whether any remain.
@@ -398,11 +402,11 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     // one of these settings.
     private AuthorizerResult? AuthorizeSetting(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
-        if (rules.SwitchesRecursiveTriggers && !argument.IsEmpty && OwnNames.Is(name, "recursive_triggers"u8))
+        PragmaFlags flag = PragmaDefinition.FlagOf(NameText.Fold(NameText.Of(name)));
+        if (!argument.IsEmpty && CanSwitch(flag))
         {
-            Traits |=
-                StatementTraits.Pragma
-                | (Pragmas.IsOn(argument) ? StatementTraits.TriggersRecurse : StatementTraits.TriggersRunOnce);
+            Traits |= StatementTraits.Pragma | StatementTraits.Switch;
+            Switched = (flag, Pragmas.IsOn(argument));
             return AuthorizerResult.Ignore;
         }
 
@@ -418,18 +422,18 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 : AuthorizerResult.Allow;
         }
 
-        StatementTraits switched =
-            argument.IsEmpty ? StatementTraits.None
-            : rules.AddsVirtualTables && OwnNames.Is(name, "writable_schema"u8)
-                ? Pragmas.IsOn(argument) ? StatementTraits.OpensSchema
-                    : StatementTraits.ClosesSchema
-            : rules.TakesSettings && OwnNames.Is(name, "legacy_alter_table"u8)
-                ? Pragmas.IsOn(argument) ? StatementTraits.KeepsReferences
-                    : StatementTraits.FollowsReferences
-            : StatementTraits.None;
-        Traits |= switched == StatementTraits.None ? StatementTraits.None : StatementTraits.Pragma | switched;
-        return switched == StatementTraits.None ? null : AuthorizerResult.Ignore;
+        return null;
     }
+
+    // Each pragma needs a rule, because a released rule set must keep rejecting the pragmas that were added later.
+    private bool CanSwitch(PragmaFlags flag) =>
+        flag switch
+        {
+            PragmaFlags.RecursiveTriggers => rules.SwitchesRecursiveTriggers,
+            PragmaFlags.LegacyAlterTable => rules.TakesSettings,
+            PragmaFlags.WritableSchema => rules.AddsVirtualTables,
+            _ => false,
+        };
 
     private AuthorizerResult AuthorizeChange(
         AuthorizerAction action,

@@ -18,44 +18,38 @@ internal sealed class EntryPragmas(
     EmulatedTransaction transaction
 )
 {
-    /// <summary>Runs a pragma statement that has one of the traits in <see cref="StatementTraits.Switch"/>.</summary>
-    internal void Switch(StatementTraits traits)
+    /// <summary>Runs a pragma statement that has the trait <see cref="StatementTraits.Switch"/>.</summary>
+    internal void Switch()
     {
-        if ((traits & (StatementTraits.SuspendsForeignKeys | StatementTraits.ResumesForeignKeys)) != 0)
+        // Pragmas are never cached, so this statement is the last one that the authorizer has seen.
+        (PragmaFlags flag, bool isSet) = session.Hooks.Authorizer.Switched;
+        if (flag == PragmaFlags.ForeignKeysOff)
         {
-            SwitchForeignKeys(traits.HasFlag(StatementTraits.SuspendsForeignKeys));
+            SwitchForeignKeys(isOff: isSet);
             return;
         }
 
-        if ((traits & (StatementTraits.KeepsReferences | StatementTraits.FollowsReferences)) != 0)
+        if (flag != PragmaFlags.WritableSchema)
         {
-            modes.SetLegacyAlterTable(traits.HasFlag(StatementTraits.KeepsReferences));
-            client.Set(PragmaFlags.LegacyAlterTable, modes.KeepsReferences);
+            modes.Set(isSet ? modes.Current | flag : modes.Current & ~flag);
         }
-        else if ((traits & (StatementTraits.TriggersRecurse | StatementTraits.TriggersRunOnce)) != 0)
-        {
-            modes.SetRecursiveTriggers(traits.HasFlag(StatementTraits.TriggersRecurse));
-            client.Set(PragmaFlags.RecursiveTriggers, modes.TriggersRecurse);
-        }
-        else if (traits.HasFlag(StatementTraits.OpensSchema))
+        else if (isSet)
         {
             tableRows.AreAccepted = true;
-            client.Set(PragmaFlags.WritableSchema, isOn: true);
         }
         else
         {
             tableRows.AddToSchema();
-            client.Set(PragmaFlags.WritableSchema, isOn: false);
         }
 
+        client.Set(flag, isSet);
         outcome.WriteChange(0);
     }
 
     /// <summary>Applies the pragmas that a client's connection carries.</summary>
     internal void Apply(PragmaFlags pragmas)
     {
-        modes.SetLegacyAlterTable(pragmas.HasFlag(PragmaFlags.LegacyAlterTable));
-        modes.SetRecursiveTriggers(pragmas.HasFlag(PragmaFlags.RecursiveTriggers));
+        modes.Set(pragmas);
         transaction.SetDeferral(pragmas.HasFlag(PragmaFlags.DeferForeignKeys));
         if (pragmas.HasFlag(PragmaFlags.ForeignKeysOff) && !progress.IsInteractive)
         {
@@ -129,8 +123,7 @@ internal sealed class EntryPragmas(
     internal void Reset()
     {
         foreignKeys.Resume();
-        modes.SetLegacyAlterTable(isOn: false);
-        modes.SetRecursiveTriggers(isOn: false);
+        modes.Set(PragmaFlags.None);
         tableRows.AreAccepted = false;
         tableRows.Clear();
     }

@@ -80,7 +80,7 @@ internal sealed class StatementRunner(
 
         if ((traits & StatementTraits.Switch) != 0)
         {
-            pragmas.Switch(traits);
+            pragmas.Switch();
             return;
         }
 

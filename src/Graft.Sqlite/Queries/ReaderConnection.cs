@@ -34,8 +34,8 @@ internal static unsafe class ReaderConnection
             return failure;
         }
 
-        // None of the pragmas affects a query, unless the query reads them.
-        if (state.Pragmas != PragmaFlags.None && SqlText.Contains(query, "pragma"u8))
+        // A reader can't be reused once it has a client's pragmas, so apply them only if the query can observe them.
+        if (state.Pragmas != PragmaFlags.None && (SqlText.Contains(query, "pragma"u8) || AffectQueries(state.Pragmas)))
         {
             ShowPragmas(reader, state.Pragmas);
         }
@@ -139,14 +139,20 @@ internal static unsafe class ReaderConnection
         return null;
     }
 
+    private static bool AffectQueries(PragmaFlags pragmas) =>
+        Array.Exists(PragmaDefinition.All, each => each.AffectsQueries && pragmas.HasFlag(each.Flag));
+
     private static void ShowPragmas(Reader reader, PragmaFlags pragmas)
     {
         reader.IsPrivate = true;
-        reader.Connection.Execute(
-            $"PRAGMA defer_foreign_keys={pragmas.HasFlag(PragmaFlags.DeferForeignKeys)};"
-                + $"PRAGMA recursive_triggers={pragmas.HasFlag(PragmaFlags.RecursiveTriggers)};"
-                + $"PRAGMA legacy_alter_table={pragmas.HasFlag(PragmaFlags.LegacyAlterTable)}"
-        );
+        foreach (PragmaDefinition pragma in PragmaDefinition.All)
+        {
+            if (pragma.IsMode || pragma.Flag == PragmaFlags.DeferForeignKeys)
+            {
+                reader.Connection.Execute(pragma.ToSql(pragmas));
+            }
+        }
+
         if (pragmas.HasFlag(PragmaFlags.ForeignKeysOff))
         {
             TemporaryScript.EnforceForeignKeys(reader.Connection, isOn: false);
