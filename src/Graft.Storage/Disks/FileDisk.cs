@@ -41,7 +41,7 @@ public sealed class FileDisk : IDisk
         ArgumentException.ThrowIfNullOrEmpty(root);
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         _calls = calls;
-        Tracked = new TrackedFiles(calls, Resolve);
+        Tracked = new TrackedFiles(calls, Resolve, ListFiles);
     }
 
     internal ISystemCalls Calls => _calls;

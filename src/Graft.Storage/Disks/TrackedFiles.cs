@@ -1,8 +1,15 @@
 namespace Graft.Storage;
 
 /// <summary>The tracked files of a <see cref="FileDisk"/>. Thread-safe.</summary>
-internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> resolve)
+internal sealed class TrackedFiles(
+    ISystemCalls calls,
+    Func<string, string> resolve,
+    Func<string, IReadOnlyList<string>> list
+)
 {
+    /// <summary>The start of the name of a file that is kept for reuse.</summary>
+    internal const string SparePrefix = "spare-";
+
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, TrackedFile> _files = new(StringComparer.Ordinal);
 
@@ -62,12 +69,7 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
             files = [.. _files.Values];
         }
 
-        string[] directories =
-        [
-            .. files
-                .Select(static file => file.Path[..Math.Max(0, file.Path.LastIndexOf('/'))])
-                .Union(others, StringComparer.Ordinal),
-        ];
+        string[] directories = [.. files.Select(DirectoryOf).Union(others, StringComparer.Ordinal)];
         return directories
             .Select(path => calls.FindDenial(resolve(path), SystemOpen.Directory))
             .Concat(
@@ -76,6 +78,14 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
                     resolve(file.Path),
                     file.Use == FileUse.Snapshot ? SystemOpen.Read : SystemOpen.ReadWrite
                 )
+            )
+            .Concat(
+                // The log also opens the spare segments beside its tracked ones.
+                from directory in files.Where(static file => file.Use == FileUse.Log).Select(DirectoryOf).Distinct()
+                where directory.Length > 0
+                from name in TryList(directory)
+                where name.StartsWith(SparePrefix, StringComparison.Ordinal)
+                select calls.FindDenial(resolve($"{directory}/{name}"), SystemOpen.ReadWrite)
             )
             .Concat(
                 // A node may have thousands of groups, whose directories share their parent's file system.
@@ -90,6 +100,21 @@ internal sealed class TrackedFiles(ISystemCalls calls, Func<string, string> reso
     /// <inheritdoc cref="TrackedFile.FindChange" path="/exception"/>
     internal string? FindChange(FileUse use) =>
         List(use).Select(static file => file.FindChange()).FirstOrDefault(static change => change is not null);
+
+    private static string DirectoryOf(TrackedFile file) => file.Path[..Math.Max(0, file.Path.LastIndexOf('/'))];
+
+    // The directory's own access is checked separately.
+    private IReadOnlyList<string> TryList(string directory)
+    {
+        try
+        {
+            return list(directory);
+        }
+        catch (DiskException)
+        {
+            return [];
+        }
+    }
 
     // Other errors mean that the file system has no unnamed files (open(2)), or that the directory doesn't exist yet.
     private string? FindShortage(string directory) =>

@@ -22,7 +22,7 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
     private const long ExtraBytesMax = 128L << 20;
     internal const long FreeBytesMin = 2L << 30;
 
-    private const string Prefix = "spare-";
+    private const string Prefix = TrackedFiles.SparePrefix;
 
     // Never modified, so all logs in the process share it.
     private static readonly byte[] Zeros = GC.AllocateArray<byte>(WriteBytesMax, pinned: true);

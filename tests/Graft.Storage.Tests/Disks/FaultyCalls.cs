@@ -150,8 +150,13 @@ internal sealed unsafe class FaultyCalls : ISystemCalls
             }
             : null;
 
+    /// <summary>A path for which <see cref="CheckAccess"/> always fails.</summary>
+    internal string? DeniedPath { get; set; }
+
     public SystemResult CheckAccess(string path, SystemOpen how) =>
-        Fault(nameof(CheckAccess)) ?? _calls.CheckAccess(path, how);
+        path == DeniedPath
+            ? new SystemResult(-1, EACCES | Injected)
+            : Fault(nameof(CheckAccess)) ?? _calls.CheckAccess(path, how);
 
     public SystemResult CreateUnnamed(string directory) =>
         Fault(nameof(CreateUnnamed)) ?? _calls.CreateUnnamed(directory);

@@ -174,6 +174,18 @@ public sealed class LostFileTests : IDisposable
         Assert.Equal(isObstacle, _disk.Tracked.FindObstacle([], mayBeFull: false) is not null);
     }
 
+    [Fact]
+    public void A_spare_segment_that_cannot_be_opened_is_an_obstacle()
+    {
+        string spare = Path.Join(Data, "log", "spare-ffff");
+        File.WriteAllBytes(spare, []);
+        Assert.Null(_disk.Tracked.FindObstacle([], mayBeFull: false));
+
+        _calls.DeniedPath = spare;
+
+        Assert.Contains(spare, _disk.Tracked.FindObstacle([], mayBeFull: false), StringComparison.Ordinal);
+    }
+
     // The file system's clock may not have ticked since the last write.
     private static void Flip(string path, int offset)
     {
