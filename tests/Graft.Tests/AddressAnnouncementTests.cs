@@ -47,4 +47,54 @@ public sealed class AddressAnnouncementTests
             Assert.Equal(!isRight, health.Fails(ConfigurationRules.Advertised));
             Assert.Equal(!isRight, health.ForRestart(world.Nodes["b"].Id).Any(static each => each.FailsCheck));
         });
+
+    [Fact]
+    public void An_idle_voter_that_cannot_connect_to_the_others_adds_no_fault_tolerance() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+            await world.StopAsync("c");
+
+            world.ChangeSeams = static (_, seams) => seams with { Network = new InboundOnly(seams.Network!) };
+            Task starting = world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            HealthReport health = (await world.Leader.Health.SampleAsync()).Health;
+            Assert.False(starting.IsFaulted);
+            Assert.Equal((3, 0), (health.Up, health.CanLose));
+            Assert.True(health.Fails(ConfigurationRules.OneWayLink));
+        });
+
+    [Fact]
+    public void Voters_with_different_election_timeouts_are_reported() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+            Assert.Empty(await FindAsync());
+            await world.StopAsync("c");
+
+            world.Configure = static (_, options) => options.ElectionTimeout = TimeSpan.FromMinutes(1);
+            await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            Assert.Contains("60000ms", Assert.Single(await FindAsync()).Reason, StringComparison.Ordinal);
+
+            async Task<Condition[]> FindAsync() =>
+                [
+                    .. (await world.Leader.Health.SampleAsync()).Health.Conditions.Where(static each =>
+                        each.Kind == SharedSettingRules.Differ
+                    ),
+                ];
+        });
+
+    private sealed class InboundOnly(INetwork network) : INetwork
+    {
+        public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) =>
+            throw new IOException("The firewall rejects the connection.");
+
+        public ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation) =>
+            network.ListenAsync(address, cancellation);
+    }
 }

@@ -1,6 +1,10 @@
+using System.Net;
+using System.Net.Sockets;
 using Graft.Network;
+using Graft.Programs;
 using Graft.Server;
 using Graft.Storage;
+using Graft.Supervisor;
 
 namespace Graft.Cli;
 
@@ -13,9 +17,12 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
         ? new(options, SystemCalls.Current)
         : null;
 
+    private readonly string? _entryPath = FindEntryPath(run);
+
     public NodeVitals AddFacts(NodeVitals vitals)
     {
         vitals = _application?.AddFacts(vitals) ?? vitals;
+        vitals = started.Unchanged is { } options ? WithSharedOptions(vitals, options) : vitals;
         try
         {
             return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithCredentials(vitals, ReadNext());
@@ -33,6 +40,48 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
         }
     }
 
+    private static NodeVitals WithSharedOptions(NodeVitals vitals, ProgramOptions options)
+    {
+        vitals = SharedSettingRules.Databases.Set(vitals, Join(options.Databases.Select(static each => each.Name)));
+        vitals = SharedSettingRules.Directories.Set(vitals, Join(options.Roots.Select(static each => each.Name)));
+        vitals = SharedSettingRules.Ports.Set(
+            vitals,
+            Join(options.Doors.Select(static each => $"{each.Rule.ProgramPort}"))
+        );
+
+        // The order of patterns matters.
+        return SharedSettingRules.Excludes.Set(vitals, string.Join(' ', options.Excludes));
+
+        static string Join(IEnumerable<string> names) =>
+            string.Join(' ', new SortedSet<string>(names, StringComparer.Ordinal));
+    }
+
+    // This node still occupies its present port, so for that port only the host can be checked.
+    private static void RequireFree(NodeAddress next, NodeAddress present)
+    {
+        if (next != present && IPAddress.TryParse(next.Host, out IPAddress? host))
+        {
+            try
+            {
+                using var socket = new Socket(host.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+                socket.Bind(new IPEndPoint(host, next.Port == present.Port ? 0 : next.Port));
+            }
+            catch (SocketException failure)
+            {
+                throw Failure.Usage($"the node couldn't listen on {next}: {failure.Message}");
+            }
+        }
+    }
+
+    // A shell sets PWD to the path by which it entered the directory (POSIX, "cd"). A deployment may since have pointed
+    // a symbolic link in that path to another release.
+    private static string? FindEntryPath(Invocation run) =>
+        !OperatingSystem.IsWindows()
+        && run.Terminal.Variable("PWD") is { Length: > 0 } path
+        && PhysicalPath.Resolve(path) == Environment.CurrentDirectory
+            ? path
+            : null;
+
     private ServerOptions ReadNext()
     {
         (Invocation again, ServerOptions present) = (run.Reload(), started.Server);
@@ -42,13 +91,17 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
             ? StartVerb.Read(again)
             : StartVerb.Read(again, present.Listen, () => present.Advertised);
         ServerOptions next = read.Server;
-        if (Path.GetRelativePath(present.DataDirectory!, next.DataDirectory!) != ".")
+        string data = _entryPath is null
+            ? next.DataDirectory!
+            : Path.Combine(PhysicalPath.Resolve(_entryPath), next.DataDirectory!);
+        if (Path.GetRelativePath(present.DataDirectory!, data) != ".")
         {
             throw Failure.Usage(
-                $"the node would use the data directory {next.DataDirectory} instead of {present.DataDirectory}"
+                $"the node would use the data directory {data} instead of {Path.GetFullPath(present.DataDirectory!)}"
             );
         }
 
+        RequireFree(next.Listen, present.Listen);
         StartVerb.Validate(again, next);
         ProgramMachine.EnsureSameKind(next.DataDirectory!, read.Program);
         string? problem =
@@ -68,13 +121,18 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
             vitals = CredentialFileRules.SecretTrust.Set(vitals, SecretFile.TrustOf(secrets).ToString());
         }
 
-        if (next.Tls != started.Server.Tls)
+        string host = (next.Advertised ?? next.Listen).Host;
+        string presentHost = (started.Server.Advertised ?? started.Server.Listen).Host;
+        if (next.Tls != started.Server.Tls || host != presentHost)
         {
             ICertificateSource tls = new SocketNetwork(new SocketNetworkOptions { Tls = next.Tls });
-            string? problem = tls.FindCertificateProblem(
-                (next.Advertised ?? next.Listen).Host,
-                run.Terminal.Time.GetUtcNow()
-            );
+            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
+            string? problem = tls.FindCertificateProblem(host, now);
+            if (problem is null && (started.Server.Tls, next.Tls) is ({ } before, { } after))
+            {
+                problem = new CertificateFiles(after, null).FindRegression(host, new(before, null), presentHost, now);
+            }
+
             vitals = CredentialFileRules.CertificateProblem.Set(vitals, problem);
             vitals = CredentialFileRules.CertificateTrust.Set(vitals, $"{tls.Trust}");
         }

@@ -379,6 +379,17 @@ public sealed class Endpoint : IAsyncDisposable
     /// </summary>
     internal long? LastHeard(NodeId node) => _accepted.HeardAt(node);
 
+    /// <summary>Returns why we can't connect to a node that has been connected to us for a while, or null.</summary>
+    /// <remarks>Our link redials as soon as the node connects, so a restart of either node doesn't count.</remarks>
+    internal string? FindOneWayError(NodeId node, TimeSpan period) =>
+        _accepted.FindReceiver(node) is { } inbound
+        && Time.GetElapsedTime(inbound.AcceptedAt) >= period
+        && Time.GetElapsedTime(inbound.HeardAt) < period / 2
+        && FindPeer(node)?.Status is { IsConnected: false } outbound
+        && Time.GetUtcNow() - outbound.Since >= period
+            ? outbound.LastError
+            : null;
+
     /// <summary>Returns the link to a node, or null if there is none. Thread-safe.</summary>
     public PeerLink? FindPeer(NodeId node)
     {

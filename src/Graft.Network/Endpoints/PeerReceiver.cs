@@ -18,11 +18,14 @@ internal sealed class PeerReceiver
     internal PeerReceiver(Endpoint endpoint, IConnection connection, Hello hello, PeerRecord peerRecord)
     {
         (_endpoint, _connection, _record) = (endpoint, connection, peerRecord);
-        _record.HeardAt = endpoint.Time.GetTimestamp();
+        _record.HeardAt = AcceptedAt = endpoint.Time.GetTimestamp();
         _ends = new MessageEnds(hello.Cluster, hello.Node!.Value, endpoint.Options.Node, hello.Incarnation);
     }
 
     internal NodeId Node => _ends.From;
+
+    /// <summary>The timestamp at which the connection was accepted.</summary>
+    internal long AcceptedAt { get; }
 
     /// <summary>The timestamp at which bytes were last received.</summary>
     internal long HeardAt => _record.HeardAt;

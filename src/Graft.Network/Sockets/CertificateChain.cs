@@ -74,12 +74,13 @@ internal sealed class CertificateChain
     /// <remarks>
     /// Only a change for the worse counts. Peers may trust other authorities and use other names than this node knows.
     /// </remarks>
-    internal string? FindRegression(CertificateChain earlier, string host, DateTimeOffset now) =>
+    internal string? FindRegression(string host, CertificateChain earlier, string earlierHost, DateTimeOffset now) =>
         now < new DateTimeOffset(_leaf.NotBefore) ? $"isn't valid before {_leaf.NotBefore.ToUniversalTime():u}"
         : Expires <= now ? "has expired, or one of its issuers has"
         : _rejection is not null && earlier._rejection is null
             ? $"fails validation with the trusted authorities ({_rejection})"
-        : this != earlier && earlier.Matches(host) && !Matches(host) ? $"is no longer valid for {host}"
+        : this != earlier && earlier.Matches(earlierHost) && !Matches(host)
+            ? $"is {(host == earlierHost ? "no longer" : "not")} valid for {host}"
         : null;
 
     private static string KeyIdOf(X509Certificate2 certificate) =>

@@ -126,8 +126,9 @@ internal sealed class CertificateFiles
             {
                 Read();
                 string? path = _options.CertificatePath ?? _options.AuthorityPath;
+                string name = _options.ServerName ?? host;
                 return _lastError.Length > 0 ? $"Can't load the certificate {path}: {_lastError}"
-                    : _chain?.Value.FindRegression(_firstChain!.Value, _options.ServerName ?? host, now) is { } problem
+                    : _chain?.Value.FindRegression(name, _firstChain!.Value, name, now) is { } problem
                         ? $"The certificate {path} {problem}."
                     : null;
             }
@@ -135,6 +136,27 @@ internal sealed class CertificateFiles
         catch (IOException exception)
         {
             return exception.Message;
+        }
+    }
+
+    /// <summary>Returns why peers that accept other files under another host would reject these, or null.</summary>
+    internal string? FindRegression(string host, CertificateFiles earlier, string earlierHost, DateTimeOffset now) =>
+        (TryReadChain(), earlier.TryReadChain()) is ({ } after, { } before)
+        && after.FindRegression(_options.ServerName ?? host, before, earlier._options.ServerName ?? earlierHost, now)
+            is { } problem
+            ? $"The certificate {_options.CertificatePath} {problem}."
+            : null;
+
+    private CertificateChain? TryReadChain()
+    {
+        try
+        {
+            Read();
+            return Volatile.Read(ref _chain)?.Value;
+        }
+        catch (IOException)
+        {
+            return null;
         }
     }
 

@@ -8,6 +8,16 @@ internal static class ConfigurationRules
     /// <summary>A member whose advertised address this node can't connect to, and the error.</summary>
     internal static readonly Fact Unreachable = new("unreachable-address");
 
+    /// <summary>A voter that is connected to this node, but to which this node can't connect, and the error.</summary>
+    internal static readonly Fact OneWay = new("one-way-link");
+
+    internal static readonly ConditionKind OneWayLink = new(
+        "one-way-link",
+        HealthQuestion.Write,
+        "A node can't connect to a voter, although that voter can connect to it. Nodes need both directions.",
+        "Correct the firewall, the node's CA file, or the voter's `--advertise`."
+    );
+
     internal static readonly ConditionKind Advertised = new(
         "advertised-address",
         HealthQuestion.Restart,
@@ -43,16 +53,30 @@ internal static class ConfigurationRules
         "Remove the reported obstacle."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Address, Advertised, Webhook, WebhookHost, Priority]);
+    internal static readonly RuleSet Rules = new(
+        Evaluate,
+        [Address, OneWayLink, Advertised, Webhook, WebhookHost, Priority]
+    );
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts) =>
         OfAddresses(facts.Reports).Concat(OfWebhooks(facts)).Concat(OfPriorities(facts.Reports));
 
     private static IEnumerable<Condition> OfAddresses(List<ClusterFacts.Report> reports)
     {
-        // This concerns no single member, because the connection ends when either node restarts.
         foreach ((MemberFacts member, NodeVitals vitals) in reports)
         {
+            // A member that the leader doesn't hear is already reported as down.
+            if (member.IsUp && OneWay.Text(vitals) is { } error)
+            {
+                yield return OneWayLink
+                    .Failing(
+                        $"{member.Name} can't send messages to a voter",
+                        $"it can't connect to {error.TrimEnd('.')}"
+                    )
+                    .UnfitToLead(member);
+            }
+
+            // This concerns no single member, because the connection ends when either node restarts.
             if (Unreachable.Text(vitals) is { } problem)
             {
                 yield return Advertised.Failing(

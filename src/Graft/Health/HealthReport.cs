@@ -18,6 +18,7 @@ internal sealed class HealthReport
         StateRules.Rules,
         VersionRules.Rules,
         ConfigurationRules.Rules,
+        SharedSettingRules.Rules,
         MachineRules.Rules,
         FileRules.Rules,
         ArchiveRules.Rules,

@@ -3,13 +3,16 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Verifies the addresses to which this node's links would reconnect. Thread-safe.</summary>
+/// <summary>Verifies that this node can connect to the members that are up. Thread-safe.</summary>
 /// <remarks>
 /// A link keeps its connection when a member advertises another address, which hides a wrong address until the next
 /// restart. A link that is connected to the current address needs no check.
 /// </remarks>
 internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
 {
+    // After this many election timeouts, a group may be idle.
+    private const int OneWayElections = 4;
+
     // How long a health report waits for a check. A slower check continues, and a later report has its result.
     private static readonly TimeSpan ReportDelayMax = TimeSpan.FromMilliseconds(500);
 
@@ -18,7 +21,12 @@ internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
 
     internal async ValueTask<NodeVitals> AddAsync(NodeVitals vitals)
     {
-        foreach (Member member in runtime.Find(GraftNode.DefaultGroup)?.View.Membership.Members.ToArray() ?? [])
+        Member[] members = runtime.Find(GraftNode.DefaultGroup)?.View.Membership.Members.ToArray() ?? [];
+        vitals = ConfigurationRules.OneWay.Set(
+            vitals,
+            members.Select(DescribeOneWay).FirstOrDefault(static found => found is not null)
+        );
+        foreach (Member member in members)
         {
             if (endpoint.FindPeer(member.Id)?.UntriedAddress is not { } address)
             {
@@ -42,6 +50,14 @@ internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
 
         return vitals;
     }
+
+    // An idle leader relies on the responses to its pings, which return on its own connection. It doesn't notice that
+    // the member's messages have no connection.
+    private string? DescribeOneWay(Member member) =>
+        member.IsVoter
+        && endpoint.FindOneWayError(member.Id, endpoint.Options.ElectionTimeout * OneWayElections) is { } error
+            ? $"{runtime.Names.In($"{member.Id}")}. {error}"
+            : null;
 
     // A successful check is kept, and a failed one is repeated.
     private Check Start(NodeId node, NodeAddress address)

@@ -29,9 +29,11 @@ internal sealed class MemberReports
     {
         (_runtime, _network, _transport) = (runtime, network, transport);
         var addresses = new AddressChecks(runtime, network.Endpoint);
+        string timeout = $"{network.Endpoint.Options.ElectionTimeout.Ticks / TimeSpan.TicksPerMillisecond}ms";
         Vitals = async () =>
         {
             NodeVitals own = vitals is null ? DescribeSelf() : await vitals();
+            own = SharedSettingRules.ElectionTimeout.Set(own, timeout);
             return await Supplement!(await addresses.AddAsync(WithDisk(WithGroups(own))));
         };
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);

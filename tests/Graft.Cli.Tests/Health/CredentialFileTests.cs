@@ -124,6 +124,12 @@ public sealed class CredentialFileTests : IDisposable
 
     internal static bool CanRestart(params NodeVitals[] reports)
     {
+        ClusterFacts facts = FactsOf(reports);
+        return !HealthReport.Evaluate(facts).ForRestart(facts.Default.View!.Leader).Any(static each => each.FailsCheck);
+    }
+
+    internal static ClusterFacts FactsOf(NodeVitals[] reports)
+    {
         MembersView view = ReplicationProgressTests.View(1, 1);
         MemberFacts[] members =
         [
@@ -131,8 +137,7 @@ public sealed class CredentialFileTests : IDisposable
                 new MemberFacts(each.Member, $"{each.Node}", true, vitals with { Version = "0.4.0" })
             ),
         ];
-        var facts = new ClusterFacts(view.Membership, members, new GroupFacts(GraftNode.DefaultGroup, view));
-        return !HealthReport.Evaluate(facts).ForRestart(view.Leader).Any(static each => each.FailsCheck);
+        return new ClusterFacts(view.Membership, members, new GroupFacts(GraftNode.DefaultGroup, view));
     }
 
     private string WriteSecrets(string letters) =>
