@@ -32,6 +32,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     {
         SqliteLibrary library = engine.Library;
         library.ReplaceLocalTime();
+        WindowsFileSharing.AllowDeletion(library);
         (_library, _directory, _files, _engine) = (library, directory, files, engine);
         Files = files is null ? library.VfsFind(null) : files.Table;
         Writer = new SqliteVfs(library, directory, Files, entryClock: true);

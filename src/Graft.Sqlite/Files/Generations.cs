@@ -25,10 +25,13 @@ internal sealed class Generations
     private const string RebuildMarkerName = "rebuilding";
     private const string ImagePrefix = "image-";
     private const string TemporarySuffix = ".tmp";
+    private const string WalIndexSuffix = "-shm";
     private const int Digits = 16;
 
     // The suffixes of the database file and its companion files.
     private static readonly string[] FileSuffixes = ["", .. SqliteFiles.SidecarSuffixes];
+
+    private static readonly int NameLength = Prefix.Length + Digits + Suffix.Length;
 
     private readonly string _directory;
     private readonly IDisk _disk;
@@ -106,6 +109,10 @@ internal sealed class Generations
 
     /// <summary>Whether the database was created empty and has not caught up since. Thread-safe.</summary>
     internal bool IsRebuilding => _isRebuilding;
+
+    /// <summary>Whether a path names a generation's database file or one of its companion files.</summary>
+    internal static bool IsStateFile(ReadOnlySpan<char> path) =>
+        Path.GetFileName(path) is var name && name.Length >= NameLength && TryParse(name[..NameLength], out _);
 
     /// <summary>
     /// Reads <see cref="IsRebuilding"/> from the marker file, after creating that file if there is no database yet.
@@ -436,21 +443,32 @@ internal sealed class Generations
         foreach (string suffix in FileSuffixes)
         {
             string name = Path.GetFileName(database) + suffix;
-            _disk.DeleteIfExists(name);
+            try
+            {
+                _disk.DeleteIfExists(name);
+            }
+            catch (DiskException denied) when (denied.Error == DiskError.Denied && MayBeMapped(name))
+            {
+                // The name is never used again, and the next start deletes the file.
+            }
         }
     }
+
+    // Windows may refuse to delete a memory-mapped file, and a generation's remaining readers map its WAL index.
+    private static bool MayBeMapped(string name) =>
+        OperatingSystem.IsWindows() && IsStateFile(name) && name.EndsWith(WalIndexSuffix, StringComparison.Ordinal);
 
     private static string NameOf(ulong number) =>
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{Suffix}");
 
-    private static bool TryParse(string name, out ulong number)
+    private static bool TryParse(ReadOnlySpan<char> name, out ulong number)
     {
         number = 0;
-        return name.Length == Prefix.Length + Digits + Suffix.Length
+        return name.Length == NameLength
             && name.StartsWith(Prefix, StringComparison.Ordinal)
             && name.EndsWith(Suffix, StringComparison.Ordinal)
             && ulong.TryParse(
-                name.AsSpan(Prefix.Length, Digits),
+                name.Slice(Prefix.Length, Digits),
                 NumberStyles.HexNumber,
                 CultureInfo.InvariantCulture,
                 out number

@@ -25,7 +25,7 @@ internal unsafe struct VfsTable
     internal delegate* unmanaged[Cdecl]<VfsTable*, double*, int> CurrentTime;
     internal delegate* unmanaged[Cdecl]<VfsTable*, int, byte*, int> GetLastError;
     internal delegate* unmanaged[Cdecl]<VfsTable*, long*, int> CurrentTimeInt64;
-    internal nint SetSystemCall;
-    internal nint GetSystemCall;
+    internal delegate* unmanaged[Cdecl]<VfsTable*, byte*, nint, int> SetSystemCall;
+    internal delegate* unmanaged[Cdecl]<VfsTable*, byte*, nint> GetSystemCall;
     internal nint NextSystemCall;
 }
