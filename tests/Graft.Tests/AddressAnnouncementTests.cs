@@ -64,6 +64,27 @@ public sealed class AddressAnnouncementTests
             Assert.False(starting.IsFaulted);
             Assert.Equal((3, 0), (health.Up, health.CanLose));
             Assert.True(health.Fails(ConfigurationRules.OneWayLink));
+            NodeId other = world.Nodes[world.Leader == world.Nodes["a"] ? "b" : "a"].Id;
+            Assert.Contains(health.ForRestart(other), static each => each is { FailsCheck: true, Kind.Id: "restart" });
+        });
+
+    [Fact]
+    public void The_nodes_that_cannot_connect_to_a_silent_voter_are_not_blamed() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await world.StopAsync("c");
+
+            // The node still connects as c, but nothing listens at the address that it advertises.
+            world.DialsAs = static host => host == "hidden" ? "c" : host;
+            world.Configure = static (_, options) =>
+                (options.Listen, options.Advertised) = (MemoryCluster.At("hidden"), MemoryCluster.At("typo"));
+            _ = world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            HealthReport health = (await world.Leader.Health.SampleAsync()).Health;
+            Assert.Equal(2, health.Up);
+            Assert.False(health.Fails(ConfigurationRules.OneWayLink) || health.Fails(QuorumRules.Unwritable));
         });
 
     [Fact]

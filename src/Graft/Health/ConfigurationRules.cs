@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft;
@@ -7,9 +8,6 @@ internal static class ConfigurationRules
 {
     /// <summary>A member whose advertised address this node can't connect to, and the error.</summary>
     internal static readonly Fact Unreachable = new("unreachable-address");
-
-    /// <summary>A voter that is connected to this node, but to which this node can't connect, and the error.</summary>
-    internal static readonly Fact OneWay = new("one-way-link");
 
     internal static readonly ConditionKind OneWayLink = new(
         "one-way-link",
@@ -58,24 +56,25 @@ internal static class ConfigurationRules
         [Address, OneWayLink, Advertised, Webhook, WebhookHost, Priority]
     );
 
+    /// <summary>Why this node can't connect to a member that is connected to this node.</summary>
+    internal static Fact OneWayTo(NodeId member) => new($"one-way-link-{member}");
+
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts) =>
-        OfAddresses(facts.Reports).Concat(OfWebhooks(facts)).Concat(OfPriorities(facts.Reports));
+        OfAddresses(facts.Reports).Concat(OfLinks(facts)).Concat(OfWebhooks(facts)).Concat(OfPriorities(facts.Reports));
+
+    // If either member is down for the leader, that member is the cause, and is already reported.
+    private static IEnumerable<Condition> OfLinks(ClusterFacts facts) =>
+        from source in facts.Members
+        from target in facts.Members
+        where source.IsUp && target is { IsUp: true, Member.IsVoter: true } && facts.Default.View is not null
+        let error = OneWayTo(target.Id).Text(source.Vitals)
+        where error is not null
+        select OneWayLink.Failing($"{source.Name} can't send messages to {target.Name}", error).Disabling(source);
 
     private static IEnumerable<Condition> OfAddresses(List<ClusterFacts.Report> reports)
     {
         foreach ((MemberFacts member, NodeVitals vitals) in reports)
         {
-            // A member that the leader doesn't hear is already reported as down.
-            if (member.IsUp && OneWay.Text(vitals) is { } error)
-            {
-                yield return OneWayLink
-                    .Failing(
-                        $"{member.Name} can't send messages to a voter",
-                        $"it can't connect to {error.TrimEnd('.')}"
-                    )
-                    .UnfitToLead(member);
-            }
-
             // This concerns no single member, because the connection ends when either node restarts.
             if (Unreachable.Text(vitals) is { } problem)
             {

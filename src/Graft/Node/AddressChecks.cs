@@ -22,10 +22,14 @@ internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
     internal async ValueTask<NodeVitals> AddAsync(NodeVitals vitals)
     {
         Member[] members = runtime.Find(GraftNode.DefaultGroup)?.View.Membership.Members.ToArray() ?? [];
-        vitals = ConfigurationRules.OneWay.Set(
-            vitals,
-            members.Select(DescribeOneWay).FirstOrDefault(static found => found is not null)
-        );
+        TimeSpan period = endpoint.Options.ElectionTimeout * OneWayElections;
+        foreach (Member member in members)
+        {
+            // An idle leader relies on the responses to its pings, which return on its own connection. It doesn't
+            // notice that this node's messages have no connection.
+            vitals = ConfigurationRules.OneWayTo(member.Id).Set(vitals, endpoint.FindOneWayError(member.Id, period));
+        }
+
         foreach (Member member in members)
         {
             if (endpoint.FindPeer(member.Id)?.UntriedAddress is not { } address)
@@ -50,14 +54,6 @@ internal sealed class AddressChecks(NodeRuntime runtime, Endpoint endpoint)
 
         return vitals;
     }
-
-    // An idle leader relies on the responses to its pings, which return on its own connection. It doesn't notice that
-    // the member's messages have no connection.
-    private string? DescribeOneWay(Member member) =>
-        member.IsVoter
-        && endpoint.FindOneWayError(member.Id, endpoint.Options.ElectionTimeout * OneWayElections) is { } error
-            ? $"{runtime.Names.In($"{member.Id}")}. {error}"
-            : null;
 
     // A successful check is kept, and a failed one is repeated.
     private Check Start(NodeId node, NodeAddress address)
