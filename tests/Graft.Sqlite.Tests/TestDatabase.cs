@@ -11,8 +11,6 @@ internal sealed class TestDatabase : IAsyncDisposable
 {
     internal static readonly DateTimeOffset Start = new(2026, 1, 2, 3, 4, 5, 678, TimeSpan.Zero);
 
-    private static int _made;
-
     private readonly string _root;
     private readonly bool _agrees;
     private SqliteOptions _options;
@@ -55,8 +53,7 @@ internal sealed class TestDatabase : IAsyncDisposable
     }
 
     /// <summary>Returns a unique path for a directory that does not exist yet.</summary>
-    internal static string NewRoot() =>
-        Path.Combine(Path.GetTempPath(), $"graft-sqlite-{Environment.ProcessId}-{Interlocked.Increment(ref _made)}");
+    internal static string NewRoot() => Path.Combine(Path.GetTempPath(), $"graft-sqlite-{Guid.NewGuid():N}");
 
     internal static async Task<TestDatabase> OpenAsync(
         Func<SqliteOptions, SqliteOptions>? change = null,
