@@ -227,7 +227,7 @@ public sealed class LoadedDatabaseTests
             writer.Execute("BEGIN IMMEDIATE");
 
             Assert.Contains("never used", FaultsOf(path, library: null).Fault, StringComparison.Ordinal);
-            Assert.Equal(file, File.ReadAllBytes(path));
+            Assert.Equal(file, Testing.SharedFile.Read(path));
         }
         finally
         {

@@ -227,8 +227,12 @@ public sealed class ForkTests
         }
 
         Assert.False(fork.IsLost);
-        Assert.Equal(0, database.TemporaryFiles);
         Assert.Equal("0", database.Writer.Connection.Scalar("SELECT count(*) FROM t"));
+
+        // SQLite unlinks a temporary file as soon as it is open, except on Windows, which deletes it when it is closed.
+        Assert.Equal(OperatingSystem.IsWindows() ? 1 : 0, database.TemporaryFiles);
+        fork.Dispose();
+        Assert.Equal(0, database.TemporaryFiles);
     }
 
     [Fact]
