@@ -78,6 +78,7 @@ internal static class GraftTree
             }
         }
 
+        GraftSuggestAction.Install(root, terminal);
         foreach (Option option in globals.All)
         {
             root.Options.Add(option);

@@ -9,7 +9,11 @@ namespace Graft.Cli;
 internal static class JsonText
 {
     // The output goes to a terminal or file, not into HTML, so don't over-escape quotes and non-ASCII letters.
-    private static readonly JsonWriterOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions Compact = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        NewLine = "\n",
+    };
 
     internal static string Of(Action<Utf8JsonWriter> write, bool isIndented = false)
     {
