@@ -72,6 +72,12 @@ internal static class Dialer
                 exception
             );
         }
+        catch (IOException exception) when (exception is not HelloRefusedException)
+        {
+            // Unlike PolledStream, a NetworkStream reports a write to an aborted connection as an I/O error.
+            cancellation.ThrowIfCancellationRequested();
+            throw;
+        }
         finally
         {
             if (!isAccepted)
@@ -119,6 +125,12 @@ internal static class Dialer
                 $"Connecting to {address} timed out after {timeout.TotalSeconds:0.###} s.",
                 exception
             );
+        }
+        catch (IOException)
+        {
+            // Socket.ConnectAsync cancels by closing the socket, even if the connection has just been established.
+            cancellation.ThrowIfCancellationRequested();
+            throw;
         }
         catch (Exception exception) when (exception is not (IOException or OperationCanceledException))
         {
