@@ -6,6 +6,8 @@ public sealed class ConfigTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("graft-home-").FullName;
 
+    private static string ShownUserFile => Path.Join("~", ".config", "graft", "config.yml");
+
     private string UserFile => Path.Join(_home, ".config", "graft", "config.yml");
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
@@ -67,7 +69,7 @@ public sealed class ConfigTests : IDisposable
         Write("timeout: 7s\noutput: csv\n");
 
         Assert.Equal(
-            "key,value,source\r\ntimeout,7s,~/.config/graft/config.yml:1\r\n",
+            $"key,value,source\r\ntimeout,7s,{ShownUserFile}:1\r\n",
             Lines(await RunAsync(0, [], "config", "explain"), "timeout")
         );
         Assert.Equal(
@@ -89,7 +91,7 @@ public sealed class ConfigTests : IDisposable
     {
         Write("# mine\ntimeout: soon\n");
         Assert.Contains(
-            "~/.config/graft/config.yml:2: expected a duration",
+            $"{ShownUserFile}:2: expected a duration",
             (await RunAsync(2, [], "status")).Error,
             StringComparison.Ordinal
         );
@@ -97,7 +99,7 @@ public sealed class ConfigTests : IDisposable
         string other = Path.Join(_home, "other.yml");
         await File.WriteAllTextAsync(other, "cluster: nowhere\n", TestContext.Current.CancellationToken);
         Assert.Contains(
-            "~/other.yml:1: expected <host>:<port>",
+            $"{Path.Join("~", "other.yml")}:1: expected <host>:<port>",
             (await RunAsync(2, [], "status", "--config", other)).Error,
             StringComparison.Ordinal
         );
@@ -160,14 +162,16 @@ public sealed class ConfigTests : IDisposable
         Assert.Contains("context: test", dry.Out, StringComparison.Ordinal);
         await RunAsync(0, [], "config", "set-context", "prod", "--token-file", "/t");
 
+        // The path is made absolute, and YAML needs quotes and escapes for a Windows path.
+        string tokenFile = OperatingSystem.IsWindows() ? $@"""{Path.GetFullPath("/")}\t""" : "/t";
         Assert.Equal(
-            """
+            $"""
             # mine
             timeout: 7s   # long
             contexts:
               prod:
                 cluster: 10.0.0.1:8080
-                token-file: /t
+                token-file: {tokenFile}
               test:
                 cluster: 10.9.0.1:8080
                 tls: true
@@ -235,6 +239,7 @@ public sealed class ConfigTests : IDisposable
     [Fact]
     public async Task The_file_that_init_writes_is_one_that_a_node_reads()
     {
+        TestAuthority.RequireKeyGeneration();
         string place = Path.Join(_home, "node");
         TestTerminal dry = await RunAsync(0, [], "init", place, "--secret", "--dry-run");
         Assert.False(Directory.Exists(place));

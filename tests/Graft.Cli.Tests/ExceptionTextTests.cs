@@ -20,6 +20,7 @@ public sealed class ExceptionTextTests
     [Fact]
     public async Task An_invalid_certificate_name_is_rejected_without_a_parameter_name()
     {
+        TestAuthority.RequireKeyGeneration();
         string directory = Directory.CreateTempSubdirectory("graft-init-").FullName;
         try
         {

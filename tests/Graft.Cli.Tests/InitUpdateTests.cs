@@ -16,6 +16,7 @@ public sealed class InitUpdateTests : IDisposable
     [Fact]
     public async Task Renewing_a_certificate_changes_nothing_else()
     {
+        TestAuthority.RequireKeyGeneration();
         await InitAsync(0, "--secret", "--cert", "db1");
         File.Move(_directory.PathOf("secret"), _directory.PathOf("other"));
         File.Copy(_directory.PathOf("ca.pem"), _directory.PathOf("bundle.pem"));
@@ -54,6 +55,7 @@ public sealed class InitUpdateTests : IDisposable
     [InlineData("ca: graft.yml", 6)]
     public async Task Nothing_is_written_if_the_settings_cannot_be_kept(string text, int exitCode)
     {
+        TestAuthority.RequireKeyGeneration();
         Config = text;
 
         await InitAsync(exitCode, "--cert", "db1");

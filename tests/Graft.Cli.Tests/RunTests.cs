@@ -1,6 +1,7 @@
 using System.Net;
 using Graft.Network;
 using Graft.Programs;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -24,6 +25,7 @@ public sealed class RunTests
     [Fact]
     public void Databases_and_exclusions_inside_a_directory_are_named_by_their_path_in_it()
     {
+        Prerequisite.RequireLinuxX64();
         string[] paths = ["--files", "site/data/", "--database", "site/data/db/a.db", "--database", "site/b.db"];
         string[] excludes = ["--exclude", "*.log", "--exclude", "./site/data/cache/", "--exclude", "/tmp-*/x"];
 
@@ -44,6 +46,7 @@ public sealed class RunTests
     [InlineData("is the whole replicated directory", "--files", "a/b", "--exclude", "a/b/")]
     public void Unusable_directories_are_refused(string reason, params string[] options)
     {
+        Prerequisite.RequireLinuxX64();
         FailureException refusal = Assert.Throws<FailureException>(() => Read(["127.0.0.1:1", .. options, "--", "x"]));
 
         Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
@@ -52,6 +55,7 @@ public sealed class RunTests
     [Fact]
     public void A_database_must_not_be_named_through_a_replicated_link()
     {
+        Prerequisite.RequireLinuxX64();
         string site = Directory.CreateTempSubdirectory("graft-site-").FullName;
         File.CreateSymbolicLink(Path.Join(site, "db"), "../elsewhere");
 
@@ -175,13 +179,24 @@ public sealed class RunTests
     [InlineData("put the application's command after --", "--database", "a.db", "serve")]
     [InlineData("more than one file is named 'a.db'", "--database", "a.db", "--database", "old/a.db", "--", "x")]
     [InlineData("--database is required", "--", "x")]
-    [InlineData("is inside a --files directory", "127.0.0.1:1", "--archive", "site/old", "--files", "site", "--", "x")]
     public void Invalid_arguments_are_rejected_with_a_message(string expected, params string[] typed) =>
         Assert.Contains(
             expected,
             Assert.Throws<FailureException>(() => Read(typed)).Failure.Message,
             StringComparison.Ordinal
         );
+
+    [Fact]
+    public void An_archive_inside_a_replicated_directory_is_refused()
+    {
+        Prerequisite.RequireLinuxX64();
+
+        FailureException refusal = Assert.Throws<FailureException>(() =>
+            Read("127.0.0.1:1", "--archive", "site/old", "--files", "site", "--", "x")
+        );
+
+        Assert.Contains("is inside a --files directory", refusal.Failure.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void An_archive_from_the_environment_is_used()

@@ -85,6 +85,7 @@ public sealed class TrialTests : IDisposable
     [InlineData("data.txt", false)]
     public void Standbys_get_a_copy_of_every_file_that_is_not_replicated(string path, bool isReplicated)
     {
+        Prerequisite.RequireLinuxX64();
         TrialPlan plan = Read("--files", "data", "--exclude", "cache");
 
         Assert.Equal(isReplicated, plan.IsReplicated(Path.Join(plan.Source, path)));

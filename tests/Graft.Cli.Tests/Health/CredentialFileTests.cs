@@ -9,8 +9,8 @@ public sealed class CredentialFileTests : IDisposable
 {
     private const string Host = "127.0.0.1";
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
     private readonly TestAuthority _root = TestAuthority.Create("root", 10);
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-cli-");
 
     public void Dispose() => _directory.Delete(recursive: true);
 

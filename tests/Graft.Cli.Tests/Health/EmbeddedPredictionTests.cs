@@ -38,6 +38,10 @@ public sealed class EmbeddedPredictionTests : IDisposable
             var readiness = new GraftReadiness([new HostedNode { Node = node }]);
 
             File.Delete(PathOf(deleted));
+            Assert.SkipWhen(
+                Prerequisite.IsWine && File.Exists(PathOf(deleted)),
+                "Wine keeps the name of a deleted file until the file is closed."
+            );
 
             await Poll.UntilAsync(async () =>
             {

@@ -1,12 +1,17 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
 /// <summary>A certificate and its key, which can issue certificates that outlive it.</summary>
 internal sealed record TestAuthority(string Name, string Certificate, string Key)
 {
+    /// <summary>Skips the test if neither this class nor <c>graft init</c> can create a certificate.</summary>
+    internal static void RequireKeyGeneration() =>
+        Assert.SkipWhen(Prerequisite.IsWine, "Wine's CNG can't generate ECDSA keys (NTE_NOT_SUPPORTED, 0x80090029).");
+
     /// <summary>Creates a root, or a certificate that is signed by an issuer.</summary>
     /// <param name="name">The common name. An IP address makes the certificate a node's.</param>
     /// <param name="days">The remaining validity.</param>
@@ -19,6 +24,7 @@ internal sealed record TestAuthority(string Name, string Certificate, string Key
         string? existingKey = null
     )
     {
+        RequireKeyGeneration();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var signer = ECDsa.Create();
         string pem = existingKey ?? key.ExportPkcs8PrivateKeyPem();
