@@ -4,14 +4,17 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite;
 
 /// <summary>Finds the file from which a native function was loaded.</summary>
-internal static unsafe class LoadedFiles
+internal static unsafe partial class LoadedFiles
 {
     /// <summary>Returns the path of the library that contains an address, or null if the system doesn't know.</summary>
     /// <remarks>
-    /// On macOS, <see cref="Process.Modules"/> lists only the executable (ProcessManager.BSD.cs in dotnet/runtime).
+    /// On macOS, <see cref="Process.Modules"/> lists only the executable (ProcessManager.BSD.cs in dotnet/runtime). On
+    /// Windows, its cost is quadratic in the number of loaded assemblies, which amounts to seconds under Wine.
     /// </remarks>
     internal static string? Find(nint address) =>
-        OperatingSystem.IsMacOS() ? AskLoader(address) : SearchModules(address);
+        OperatingSystem.IsMacOS() ? AskLoader(address)
+        : OperatingSystem.IsWindows() ? AskWindowsLoader(address)
+        : SearchModules(address);
 
     /// <summary>Calls dladdr(3), which Windows lacks.</summary>
     internal static string? AskLoader(nint address)
@@ -25,6 +28,24 @@ internal static unsafe class LoadedFiles
             : null;
     }
 
+    private static string? AskWindowsLoader(nint address)
+    {
+        const uint UnchangedReferenceCount = 2;
+        const uint FromAddress = 4;
+        if (GetModuleHandleExW(FromAddress | UnchangedReferenceCount, address, out nint module) == 0)
+        {
+            return null;
+        }
+
+        // No Windows path is longer than 32,767 characters.
+        char[] path = new char[1 << 15];
+        fixed (char* start = path)
+        {
+            int length = GetModuleFileNameW(module, start, path.Length);
+            return length > 0 ? new string(path, 0, length) : null;
+        }
+    }
+
     private static string? SearchModules(nint address)
     {
         using var process = Process.GetCurrentProcess();
@@ -35,4 +56,12 @@ internal static unsafe class LoadedFiles
             )
             ?.FileName;
     }
+
+    [LibraryImport("kernel32")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static partial int GetModuleHandleExW(uint flags, nint address, out nint module);
+
+    [LibraryImport("kernel32")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static partial int GetModuleFileNameW(nint module, char* path, int capacity);
 }
