@@ -14,20 +14,23 @@ readonly disk_classes=(
   '*.DiskSelfTestTests' '*.LostFileTests' '*.SharingRetryTests' '*.SystemCallsTests'
 )
 
+# Windows and musl run the default tier of these projects. ARM64 is ten times slower, and runs only the disk classes.
+readonly projects=(Graft.Sqlite.Tests Graft.Cli.Tests Graft.Tests Graft.Storage.Tests Graft.Client.Tests)
+
 # run_job PLATFORM:SUITE
 run_job() {
-  local platform=${1%:*}
+  local platform=${1%:*} quick=(--filter-not-trait Tier=All)
   case $1 in
     cluster) eng/platforms/cluster.sh win-x64 linux-arm64 ;;
-    *:Storage) run_xunit "$platform" Graft.Storage.Tests --filter-class "${disk_classes[@]}" ;;
-    *:Sqlite) run_xunit "$platform" Graft.Sqlite.Tests --filter-class '*.TimeZoneTests' '*.LoadedFilesTests' ;;
+    *:disk) run_xunit "$platform" Graft.Storage.Tests --filter-class "${disk_classes[@]}" ;;
+    *:Graft.Storage.Tests) run_xunit "$platform" "${1#*:}" "${quick[@]}" --filter-not-class "${disk_classes[@]}" ;;
+    *) run_xunit "$platform" "${1#*:}" "${quick[@]}" ;;
   esac
 }
 
 # run_xunit PLATFORM PROJECT [OPTION]...
 run_xunit() {
-  eng/platforms/run.sh "$1" "artifacts/bin/$2/release/$2.dll" --no-progress --no-ansi --filter-not-trait Tier=All \
-    "${@:3}" | tr -d '\r'
+  eng/platforms/run.sh "$1" "artifacts/bin/$2/release/$2.dll" --no-progress --no-ansi "${@:3}" | tr -d '\r'
 }
 
 require_sdk
@@ -38,13 +41,13 @@ timed setup eng/platforms/setup.sh || give_up "The set-up failed, so no test ran
 
 echo "Building"
 export DOTNET_TieredPGO=0
-solution=$(write_solution Graft.{Storage,Sqlite,Cli}.Tests)
+solution=$(write_solution "${projects[@]}")
 timed build dotnet msbuild "$solution" -restore -p:Configuration=Release \
   -verbosity:quiet -nologo -maxCpuCount -nodeReuse:false -p:UseSharedCompilation=true -p:EnableSourceLink=false \
   -p:CreateHardLinksForCopyLocalIfPossible=true -p:NuGetAudit=false -p:RunAnalyzers=false \
   -p:ShouldUnsetParentConfigurationAndPlatform=false </dev/null || give_up "The build failed, so no test ran."
 
 echo "Testing (built in $SECONDS s)"
-jobs=(cluster {win-x64,linux-musl-x64,linux-arm64}:Storage {win-x64,linux-musl-x64}:Sqlite)
+jobs=(cluster "${projects[@]/#/win-x64:}" "${projects[@]/#/linux-musl-x64:}" {win-x64,linux-musl-x64,linux-arm64}:disk)
 timed tests run_jobs "${jobs[@]}"
 summarize "${jobs[@]}"
