@@ -9,6 +9,7 @@ namespace Graft.Cli.Tests;
 public sealed class FollowTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("events")]
     [InlineData("log", "tail")]
     public async Task A_follow_command_exits_cleanly_at_its_timeout(params string[] command)

@@ -4,6 +4,7 @@ using Graft.Tests.Support;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests the foreign key checks of <c>graft doctor</c>, and the <c>drop-table-cascade</c> setting.</summary>
+[Trait("Tier", "All")]
 public sealed class ForeignKeyChecksTests
 {
     private const string Schema =
@@ -11,7 +12,6 @@ public sealed class ForeignKeyChecksTests
         + "INSERT INTO author VALUES (1), (2); INSERT INTO book VALUES (1), (2), (2), (NULL)";
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Doctor_reports_missing_tables_orphaned_rows_and_invalid_keys()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -190,6 +190,7 @@ public sealed class ImportFileTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("id,text\n1,\"big\" al\n", "line 2: unexpected text after the closing quote")]
     [InlineData("id,text\n1,a\n2,\"never closed\n3,b\n", "line 3: unterminated quoted cell")]
     [InlineData("id,text\n1\n", "line 2 has 1 cell")]
@@ -373,6 +374,7 @@ public sealed class ImportFileTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "id,a\n1,99.90\n2,1234.50\n",
         "",

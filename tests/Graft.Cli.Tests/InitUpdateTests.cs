@@ -49,6 +49,7 @@ public sealed class InitUpdateTests : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("cluster: [a", 2)]
     [InlineData("clutser: a", 2)]
     [InlineData("{cluster: a}", 6)]

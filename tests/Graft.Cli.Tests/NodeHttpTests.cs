@@ -35,6 +35,7 @@ public sealed class NodeHttpTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_search_of_a_running_nodes_log_covers_more_than_one_page()
     {
         CancellationToken token = TestContext.Current.CancellationToken;

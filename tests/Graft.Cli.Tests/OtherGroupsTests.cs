@@ -91,6 +91,7 @@ public sealed class OtherGroupsTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_group_without_a_leader_fails_the_check_and_leaves_a_removal_incomplete() =>
         Play(async () =>
         {
@@ -128,6 +129,7 @@ public sealed class OtherGroupsTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Stop_warns_if_a_group_could_not_notify_the_node() =>
         Play(async () =>
         {
@@ -172,6 +174,7 @@ public sealed class OtherGroupsTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_is_added_back_joins_only_the_new_groups_that_it_can_host() =>
         Play(async () =>
         {

@@ -61,6 +61,7 @@ public sealed class ParsingTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Every_flag_reports_a_missing_value()
     {
         RootCommand root = GraftTree.Build(new Globals(), new TestTerminal().Terminal);

@@ -39,6 +39,7 @@ public sealed class PlainLoginTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_node_that_takes_a_proof_never_gets_the_password()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "0.0.0.0 leads nowhere here.");

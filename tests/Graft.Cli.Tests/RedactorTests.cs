@@ -15,6 +15,7 @@ public sealed class RedactorTests
         Assert.Equal(expected, new Redactor(["hush-hush", "hush-hush-more\n", "of", ""]).Clean(text));
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("GRAFT_SECRET_FILE", null)]
     [InlineData("GRAFT_ARCHIVE_KEY", null)]
     [InlineData("UNUSED", "--token-file")]

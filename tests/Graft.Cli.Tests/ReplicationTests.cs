@@ -15,6 +15,7 @@ public sealed class ReplicationTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_switch_is_explained_confirmed_repeated_and_never_undone()
     {
         await using GraftServer server = await StartAsync(static _ => { });
@@ -54,6 +55,7 @@ public sealed class ReplicationTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_existing_cluster_has_no_write_time_limit_until_it_is_set()
     {
         await using GraftServer server = await StartAsync(static _ => { });

@@ -115,6 +115,7 @@ public sealed class ReportedOutcomeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_failed_statement_is_reported_as_not_applied_only_if_it_kept_no_rows()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

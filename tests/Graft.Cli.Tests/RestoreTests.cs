@@ -13,6 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests that a command fails with the cluster's reason when the cluster rejects a load.</summary>
+[Trait("Tier", "All")]
 public sealed class RestoreTests
 {
     [Theory]
@@ -88,7 +89,6 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_database_whose_schema_is_damaged_is_replaced_without_a_safety_copy()
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -130,7 +130,6 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Unreadable_settings_are_reported_as_damage_and_a_restore_warns_of_their_reset()
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -184,7 +183,6 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task The_clusters_reason_for_a_rejection_is_reported()
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;

@@ -427,6 +427,7 @@ public sealed class ShellTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Only_the_visible_part_of_a_long_paste_is_rendered()
     {
         string pasted = string.Concat(Enumerable.Repeat("INSERT INTO city VALUES ('Zürich');\n", 100_000));

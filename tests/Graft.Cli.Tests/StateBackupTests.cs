@@ -59,6 +59,7 @@ public sealed class StateBackupTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_download_counts_as_a_backup_only_once_it_is_confirmed()
     {
         await using GraftNode node = await GraftNode.StartAsync(

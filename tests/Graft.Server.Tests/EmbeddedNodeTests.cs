@@ -14,6 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests how an application with an embedded node responds to external clients and to browsers.</summary>
+[Trait("Tier", "All")]
 public sealed class EmbeddedNodeTests : IDisposable
 {
     private const string Secret = "a secret of the test with more than enough letters";
@@ -82,7 +83,6 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("", 200)]
     [InlineData("lost", 504)]
     [InlineData("busy", 503)]

@@ -128,6 +128,7 @@ public sealed class AccountTests
     // Naming a missing permission would make an administrator grant it in vain, and could reveal which tables a trigger
     // writes.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT INTO t VALUES(5, 6, 7)")]
     [InlineData("INSERT INTO hooked VALUES(1)")]
     [InlineData("INSERT INTO t(b) SELECT x FROM s")]
@@ -227,6 +228,7 @@ public sealed class AccountTests
 
     /// <summary>A trigger reads the rows that fire it with its creator's rights.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("UPDATE hooked SET a = 1", "")]
     [InlineData("DELETE FROM hooked", "")]
     [InlineData("UPDATE hooked SET a = 1 WHERE a = 2", "read:hooked")]
@@ -425,6 +427,7 @@ public sealed class AccountTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_malformed_account_change_throws_only_a_format_exception()
     {
         var random = new SeededRandom(20261218);

@@ -25,6 +25,7 @@ public sealed class CallbackGuardTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("'a' REGEXP '(a?){20000000}'", "too much memory")]
     [InlineData("'a' REGEXP '((a?){5000}){5000}'", "too much memory")]
     [InlineData("hex(zeroblob(1000000)) REGEXP '^((((0))))*$'", "1")]

@@ -13,6 +13,7 @@ public sealed class ChangedPagesTests
         + " SELECT zeroblob(4000) FROM x";
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task AStatementThatChangesMoreThanTheCacheHoldsWritesNothingBeforeTheCommitAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>

@@ -37,6 +37,7 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void Row_changes_are_read_on_a_follower_through_a_failover_and_expire_when_idle() =>
         Play(
@@ -87,6 +88,7 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_was_down_catches_up_from_a_snapshot() =>
         Play(
             static async (world, at) =>
@@ -265,6 +267,7 @@ public sealed class ClusterTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void ADatabaseThatDiffersFromTwoOthersIsReplacedAndKeptAside() =>
         Play(
@@ -331,6 +334,7 @@ public sealed class ClusterTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(90, 10, true)]
     [InlineData(90, 60, true)]
     [InlineData(600, 10, false)]

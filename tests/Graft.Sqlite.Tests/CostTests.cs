@@ -131,6 +131,7 @@ public sealed class CostTests
 
     /// <summary>Long VALUES lists and bulk updates do not count as expensive to compile.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task ALongStatementThatIsQuicklyCompiledIsCheapAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -171,6 +172,7 @@ public sealed class CostTests
         string.Join(',', Enumerable.Range(0, count).Select(item));
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(ExpensiveToAsk))]
     public async Task AQueryThatNothingCouldInterruptIsRefusedAsync(string sql)
     {

@@ -84,6 +84,7 @@ public sealed class DropTableTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("statements")]
     [InlineData("statements with keys off")]
     [InlineData("keys off")]
@@ -116,6 +117,7 @@ public sealed class DropTableTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("drop table if exists main.\"author\";")]
     [InlineData("; ;DROP TABLE author")]
     [InlineData("\uFEFF-- first\n/* second */DROP/**/TABLE[author]")]

@@ -23,6 +23,7 @@ public sealed class EffectsOnlySqlTests
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
     [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task The_statement_works_under_effects_replication(string sql)
@@ -35,6 +36,7 @@ public sealed class EffectsOnlySqlTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Under_statement_replication_the_error_names_the_switch(string sql)

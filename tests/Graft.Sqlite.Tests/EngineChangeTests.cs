@@ -150,6 +150,7 @@ public sealed class EngineChangeTests
 
     /// <summary>Loads two libraries in one process and moves the state from one to the other and back.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task TwoLibrariesTakeTurnsAsync()
     {
         Engine other = OtherLibrary();

@@ -117,6 +117,7 @@ public sealed class ExtremeSqlTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Generated_statements_get_an_answer_as_writes_and_as_queries()
     {
         await using TestDatabase database = await OpenAsync();
@@ -140,6 +141,7 @@ public sealed class ExtremeSqlTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Generated_regular_expressions_and_json_paths_get_an_answer()
     {
         await using TestDatabase database = await OpenAsync();
@@ -248,6 +250,7 @@ public sealed class ExtremeSqlTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_statement_that_makes_the_estimate_quadratic_is_too_expensive()
     {
         byte[] sql = Encoding.UTF8.GetBytes(
@@ -288,6 +291,7 @@ public sealed class ExtremeSqlTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(3, null)]
     [InlineData(4, SqlErrors.GeneratedColumnsTooDeep)]
     public async Task A_long_chain_of_generated_columns_is_rejected_from_rule_set_4(int set, string? refusal)

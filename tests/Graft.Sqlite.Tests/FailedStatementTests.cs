@@ -107,6 +107,7 @@ public sealed class FailedStatementTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("UPDATE r SET b=x.b FROM r AS x", "1|1|2\n2|9|10")]
     [InlineData("INSERT INTO r VALUES (3, 1, 5), (4, 5, 1)", "1|1|2\n2|9|10")]
     [InlineData("INSERT OR FAIL INTO r VALUES (3, 1, 5), (4, 5, 1)", "1|1|2\n2|9|10\n3|1|5")]

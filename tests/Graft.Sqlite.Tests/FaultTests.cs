@@ -59,6 +59,7 @@ public sealed class FaultTests
     /// SQLite ignores some read errors, for example while it loads statistics or the settings of a full-text index.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_entry_stops_at_a_failed_disk_call_and_takes_effect_once_after_a_restart()
     {
@@ -216,6 +217,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_read_failure_in_a_full_text_index_is_not_returned_as_a_sql_error()
     {

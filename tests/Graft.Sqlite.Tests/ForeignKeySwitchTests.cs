@@ -37,6 +37,7 @@ public sealed class ForeignKeySwitchTests
         ];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Migrations))]
     public async Task Rebuilding_a_table_keeps_the_rows_that_reference_it(string migration)
     {

@@ -4,6 +4,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests <c>PRAGMA foreign_keys=OFF</c> on a database with existing foreign key violations. A request may keep those
 /// but must not add new ones.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class ForeignKeyViolationTests
 {
     private const string Schema = """
@@ -24,7 +25,6 @@ public sealed class ForeignKeyViolationTests
         """;
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; DELETE FROM parent WHERE id=2")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; UPDATE child SET parent=99 WHERE id=2")]
     [InlineData("UPDATE child SET parent=1 WHERE id=3; UPDATE other SET parent=99 WHERE id=3")]
@@ -49,7 +49,6 @@ public sealed class ForeignKeyViolationTests
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("ALTER TABLE child RENAME TO kid")]
     [InlineData("ALTER TABLE parent RENAME TO elder")]
     [InlineData("ALTER TABLE child RENAME COLUMN parent TO elder")]

@@ -6,6 +6,7 @@ public sealed class InternalTableKeyTests
     private const string Check = "INSERT INTO f(f) VALUES ('integrity-check')";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE VIRTUAL TABLE f USING fts5(a); CREATE TABLE c(a REFERENCES f_data)")]
     [InlineData("CREATE TABLE c(a REFERENCES \"F_Data\"(id)); CREATE VIRTUAL TABLE f USING fts5(a)")]
     [InlineData("CREATE TABLE c(a REFERENCES f_data); CREATE VIRTUAL TABLE g USING fts5(a); ALTER TABLE g RENAME TO f")]

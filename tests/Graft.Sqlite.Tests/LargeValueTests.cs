@@ -48,6 +48,7 @@ public sealed class LargeValueTests
 
     /// <summary>Dumps contain blobs as literals.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_statement_may_have_many_megabytes()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -77,6 +78,7 @@ public sealed class LargeValueTests
     /// did on the transaction's copy.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("INSERT INTO t VALUES (json(replace(hex(zeroblob(500000)), '0', 'x')))", "error 1: malformed JSON")]
     [InlineData("INSERT INTO f(f, rowid, a) VALUES ('delete', 0, 'a')", "error 267: database disk image is malformed")]
     public async Task A_failed_statement_does_not_raise_the_cost_of_later_ones(string fails, string error)
@@ -150,6 +152,7 @@ public sealed class LargeValueTests
 
     /// <summary>The simulator checks integrity under every rule set, so its schema must avoid the lost block.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, false, "'malformed inverted index for FTS4 table main.g'")]
     [InlineData(1, true, "'ok'")]
     [InlineData(3, false, "'ok'")]
@@ -172,6 +175,7 @@ public sealed class LargeValueTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Chunked_requests_can_interleave_with_each_other_and_with_a_load()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

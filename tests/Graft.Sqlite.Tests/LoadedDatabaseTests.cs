@@ -21,6 +21,7 @@ public sealed class LoadedDatabaseTests
         + "CREATE VIRTUAL TABLE found USING fts5(text, content='notes'); INSERT INTO found(found) VALUES ('rebuild')";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PRAGMA page_size=1024")]
     [InlineData("PRAGMA page_size=65536")]
     [InlineData("PRAGMA page_size=4096; PRAGMA auto_vacuum=FULL")]
@@ -139,6 +140,7 @@ public sealed class LoadedDatabaseTests
     /// Such a database could be loaded, and then no node could take a snapshot.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE VIEW last AS SELECT 1")]
     [InlineData("CREATE TABLE gone(a); CREATE VIRTUAL TABLE last USING fts4(content=gone); DROP TABLE gone")]
     [InlineData("CREATE VIEW last AS SELECT 1", "PRAGMA auto_vacuum=FULL")]

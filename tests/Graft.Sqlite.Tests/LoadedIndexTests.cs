@@ -35,6 +35,7 @@ public sealed class LoadedIndexTests
 
     /// <summary>Older releases loaded such a file unchanged and then halted at the statement.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Unfit))]
     public async Task A_write_that_hits_a_mismatched_index_rebuilds_it(string built, string said)
     {

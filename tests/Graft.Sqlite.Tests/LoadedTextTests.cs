@@ -4,6 +4,7 @@ using System.Text;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>A SQL script uploaded in chunks behaves the same as a single request.</summary>
+[Trait("Tier", "All")]
 public sealed class LoadedTextTests
 {
     // Covers per-entry behavior and effects that only appear mid-entry: randomness, time, connection state, triggers,
@@ -36,7 +37,6 @@ public sealed class LoadedTextTests
         "CREATE TABLE u(a UNIQUE); INSERT INTO u VALUES (1); INSERT OR ROLLBACK INTO u VALUES (1); SELECT 1;";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(Story, 7)]
     [InlineData(Story, 100)]
     [InlineData(Story + Longer, 64)]
@@ -73,7 +73,6 @@ public sealed class LoadedTextTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_dump_of_many_megabytes_is_run_in_little_memory()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

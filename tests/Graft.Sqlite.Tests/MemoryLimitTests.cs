@@ -19,6 +19,7 @@ public sealed class MemoryLimitTests
     public static TheoryData<int> Sets => [.. SqlRules.All.Select(static rules => rules.Number)];
 
     [Theory]
+    [Trait("Tier", "All")]
     [MemberData(nameof(Sets))]
     public async Task An_oversized_allocation_fails_the_write_without_halting_the_node(int number)
     {

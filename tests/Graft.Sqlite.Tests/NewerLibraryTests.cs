@@ -37,6 +37,7 @@ public sealed class NewerLibraryTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task An_alias_of_an_expensive_function_is_metered_too()
     {
         await using TestDatabase database = await OpenAsync();

@@ -269,6 +269,7 @@ public sealed class ReaderTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_digest_that_blocks_a_wal_reset_aborts_no_query_and_eventually_fails()
     {

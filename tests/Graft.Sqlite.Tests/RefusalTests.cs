@@ -246,6 +246,7 @@ public sealed class RefusalTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PRAGMA user_version=7; PRAGMA user_version; PRAGMA application_id=8; PRAGMA application_id")]
     [InlineData(
         "PRAGMA table_info(t); PRAGMA table_xinfo(t); PRAGMA index_list(t); PRAGMA foreign_key_list(t); "
@@ -360,6 +361,7 @@ public sealed class RefusalTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "PRAGMA page_count; PRAGMA freelist_count; PRAGMA page_size; PRAGMA integrity_check; PRAGMA quick_check; "
             + "PRAGMA compile_options; PRAGMA function_list; PRAGMA module_list"

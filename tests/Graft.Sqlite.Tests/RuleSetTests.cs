@@ -240,6 +240,7 @@ public sealed class RuleSetTests
 
     /// <summary>An index build cannot be split into smaller requests.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE INDEX i ON t(a)")]
     [InlineData("ANALYZE")]
     [InlineData("REINDEX")]

@@ -9,6 +9,7 @@ public sealed class SnapshotTests
     /// from restoring snapshots.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE VIRTUAL TABLE f USING fts4(x, content='t')")]
     [InlineData("CREATE VIRTUAL TABLE f USING fts4(x, content='missing')")]
     [InlineData(
@@ -100,6 +101,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_backup_omits_internal_tables_and_loads_into_another_database()
     {
         await using TestDatabase first = await TestDatabase.OpenAsync();

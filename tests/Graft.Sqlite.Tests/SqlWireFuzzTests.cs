@@ -7,6 +7,7 @@ namespace Graft.Sqlite.Tests;
 /// memory only in proportion to the input size.
 /// </summary>
 [Trait(TestReplication.Trait, TestReplication.None)]
+[Trait("Tier", "All")]
 public sealed class SqlWireFuzzTests
 {
     private const int Rounds = 4000;
@@ -48,7 +49,6 @@ public sealed class SqlWireFuzzTests
         Fuzz(random => SqlWire.Encode(SqlDraws.Query(random)), bytes => _ = SqlQueryCodec.Decode(bytes));
 
     [Fact]
-    [Trait("Tier", "All")]
     public void Answers()
     {
         using var writer = new SqlAnswerWriter();
@@ -63,7 +63,6 @@ public sealed class SqlWireFuzzTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void Every_truncation_of_a_valid_encoding_is_rejected()
     {
         var random = new SeededRandom(7);

@@ -1,6 +1,7 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>SQL that existing SQLite applications use behaves the same in Graft.</summary>
+[Trait("Tier", "All")]
 public sealed class SqliteDialectTests
 {
     private const string Documents =
@@ -102,7 +103,6 @@ public sealed class SqliteDialectTests
     /// expression.
     /// </summary>
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("json_patch(j, '{\"b\":2}')")]
     [InlineData("json_set(j, '$.b', json('[2]'))")]
     [InlineData("json_remove(j, '$.c', '$.d', '$.e', '$.f', '$.g', '$.h', '$.i', '$.k')")]
@@ -123,7 +123,6 @@ public sealed class SqliteDialectTests
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("PRAGMA foreign_keys=ON")]
     [InlineData("PRAGMA busy_timeout=5000")]
     [InlineData("PRAGMA busy_timeout(5000)")]

@@ -118,6 +118,7 @@ public sealed class StreamTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_slow_consumer_of_a_large_result_does_not_hold_a_reader()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>

@@ -30,6 +30,7 @@ public sealed class TemporaryObjectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT 1")]
     [InlineData("SELECT nosuch")]
     [InlineData("INSERT OR ROLLBACK INTO author VALUES (1, 'again')")]
@@ -88,6 +89,7 @@ public sealed class TemporaryObjectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(Copy)]
     [InlineData($"{Copy}; CREATE INDEX i ON __temp__author(id); DROP TABLE author")]
     [InlineData($"{Copy}; UPDATE OR IGNORE __temp__author SET id=id; DELETE FROM temp.__temp__author WHERE id=2")]
@@ -213,6 +215,7 @@ public sealed class TemporaryObjectTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TEMP TABLE Book(a)", "DROP TABLE book")]
     [InlineData("CREATE TEMP VIEW book AS SELECT 1", "DROP VIEW book")]
     [InlineData("CREATE TEMP TABLE x(a); ALTER TABLE x RENAME TO book", "DROP TABLE book")]

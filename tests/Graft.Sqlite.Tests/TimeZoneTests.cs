@@ -14,7 +14,6 @@ public sealed class TimeZoneTests
     /// changed, and years that SQLite maps to other years.
     /// </summary>
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("Europe/Berlin", "2026-01-15 12:00:00", "2026-01-15 13:00:00", "2026-01-15 11:00:00")]
     [InlineData("Europe/Berlin", "2026-07-15 12:00:00", "2026-07-15 14:00:00", "2026-07-15 10:00:00")]
     [InlineData("Europe/Berlin", "2026-03-29 00:59:59", "2026-03-29 01:59:59", "2026-03-28 23:59:59")]

@@ -37,6 +37,7 @@ public sealed class TriggerMemoryTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_cascade_that_fires_a_trigger_at_every_level_is_limited()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

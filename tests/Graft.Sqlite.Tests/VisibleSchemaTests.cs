@@ -4,6 +4,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class VisibleSchemaTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT name FROM sqlite_master ORDER BY name", "'log'\n'orders'\n'paid'")]
     [InlineData("select NAME from \"Sqlite_Master\" where type='table' order by 1", "'log'\n'orders'")]
     [InlineData("SELECT sqlite_schema.name FROM main . sqlite_schema WHERE sqlite_schema.type='view'", "'paid'")]
@@ -61,6 +62,7 @@ public sealed class VisibleSchemaTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("read", "SELECT count(*) FROM sqlite_master", "4")]
     [InlineData("read:sqlite_master", "SELECT count(*) FROM sqlite_master", "4")]
     [InlineData("read:log", "SELECT count(*) FROM sqlite_master", "read:sqlite_master")]

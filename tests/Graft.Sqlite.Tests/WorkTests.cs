@@ -37,6 +37,7 @@ public sealed class WorkTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_open_transaction_takes_as_much_work_as_before() =>
         Expect(new Work(Pieces: 58, Flushes: 3, Bytes: 44_800), static async database =>
         {

@@ -7,6 +7,7 @@ public sealed class ClockJumpTests
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(5);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(28_800)]
     [InlineData(90)]
     [InlineData(31_536_000)]

@@ -57,6 +57,7 @@ public sealed class CommandCodecTests
         };
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Ordinary_commands_round_trip()
     {
         Comes(5L);

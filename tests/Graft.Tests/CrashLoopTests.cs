@@ -6,12 +6,12 @@ using Graft.Tests.Machines;
 namespace Graft.Tests;
 
 /// <summary>Tests committed entries that crash every process that applies them, on full nodes.</summary>
+[Trait("Tier", "All")]
 public sealed class CrashLoopTests
 {
     private const string Lethal = "lethal";
 
     [Fact]
-    [Trait("Tier", "All")]
     public void After_four_crashes_on_an_entry_nodes_halt_but_stay_up() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();
@@ -61,7 +61,6 @@ public sealed class CrashLoopTests
         });
 
     [Fact]
-    [Trait("Tier", "All")]
     public void The_first_fixed_node_repairs_the_others() => Play([.. "abc"], async (world, deaths) =>
         {
             await world.StartThreeAsync();

@@ -60,6 +60,7 @@ public sealed class DeferringTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -12,6 +12,7 @@ public sealed class DependentGroupTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("b", "c", false)]
     [InlineData("c", "b", false)]
     [InlineData("b", "c", true)]
@@ -108,6 +109,7 @@ public sealed class DependentGroupTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, "a")]
     [InlineData(true, "a")]
     [InlineData(false, "c")]
@@ -200,6 +202,7 @@ public sealed class DependentGroupTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("b", "c")]
     [InlineData("c", "b")]
     public void A_leader_that_cannot_execute_is_succeeded_by_the_voter_that_has_caught_up(
@@ -220,6 +223,7 @@ public sealed class DependentGroupTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_live_replica_keeps_its_vote_while_another_voter_lacks_the_data(bool isRemoval) =>

@@ -92,6 +92,7 @@ public sealed class EntryTailTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -10,6 +10,7 @@ public sealed class FullDiskTests
     private static readonly string Large = new('x', 20_000);
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_follower_whose_disk_is_full_heals_by_compacting_its_log() =>
         PlayOnFullDisk(
             async (cluster, follower, disk) =>
@@ -103,6 +104,7 @@ public sealed class FullDiskTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_follower_whose_disk_is_full_still_votes(bool staysFull) =>
@@ -130,6 +132,7 @@ public sealed class FullDiskTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_snapshot_from_the_leader_heals_a_follower_whose_disk_is_full() =>
         PlayOnFullDisk(
             async (cluster, follower, disk) =>

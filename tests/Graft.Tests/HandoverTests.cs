@@ -4,6 +4,7 @@ namespace Graft.Tests;
 /// A planned leadership transfer delays writes by a few round trips, never by a timeout or heartbeat interval. Losing a
 /// leader costs an election.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class HandoverTests
 {
     // The simulated network has no latency, so any gap is caused by a timer. The heartbeat interval is 50 ms.
@@ -27,7 +28,6 @@ public sealed class HandoverTests
 
     // The next leader has not yet talked to the restarted node, and needs it as soon as the old leader stops.
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -69,7 +69,6 @@ public sealed class HandoverTests
     /// A follower waits one to two election timeouts before it campaigns, and as long again after a split vote.
     /// </summary>
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -11,6 +11,7 @@ namespace Graft.Tests;
 public sealed class HealedLossTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_repaired_node_votes_after_power_loss(bool isWrittenAfterHealing) =>

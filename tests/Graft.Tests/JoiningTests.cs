@@ -114,6 +114,7 @@ public sealed class JoiningTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_nonexistent_group_does_not_block_startup() =>
         MemoryCluster.Play(async world =>
         {

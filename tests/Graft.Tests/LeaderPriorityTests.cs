@@ -42,6 +42,7 @@ public sealed class LeaderPriorityTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a", false)] // The preferred node gave up leadership.
     [InlineData("b", false)] // Another node did.
     [InlineData("b", true)] // That node is then stopped, as the operator intended.
@@ -65,6 +66,7 @@ public sealed class LeaderPriorityTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_keeps_losing_leadership_waits_longer_each_time() =>
         MemoryCluster.Play(async world =>
         {
@@ -84,6 +86,7 @@ public sealed class LeaderPriorityTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_that_restarts_whenever_it_leads_takes_over_less_and_less_often() =>
         MemoryCluster.Play(async world =>
         {

@@ -9,6 +9,7 @@ namespace Graft.Tests;
 public sealed class LoopingCallerTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(16)]
     public async Task Every_write_completes_once_although_callers_block_on_their_own_writes(int callers)

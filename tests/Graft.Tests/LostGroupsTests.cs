@@ -12,6 +12,7 @@ public sealed class LostGroupsTests
     private static readonly GroupId Second = new(2);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(1, true)]

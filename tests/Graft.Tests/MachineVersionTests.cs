@@ -34,6 +34,7 @@ public sealed class MachineVersionTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(MemberKind.Voter)]
     [InlineData(MemberKind.Learner)]
     public void A_member_that_is_down_blocks_the_activation_until_it_is_removed(MemberKind kind) =>

@@ -14,6 +14,7 @@ public sealed partial class MemoryTests
     private const int Budget = 1 << 20;
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Groups_whose_state_machines_have_stopped_stop_no_other_group() =>
         MemoryCluster.Play(async world =>
         {

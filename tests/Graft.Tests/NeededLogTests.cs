@@ -33,6 +33,7 @@ public sealed class NeededLogTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_segment_limit_overrides_log_retention() =>
         MemoryCluster.Play(async world =>
         {

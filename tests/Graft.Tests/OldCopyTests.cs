@@ -9,6 +9,7 @@ namespace Graft.Tests;
 public sealed class OldCopyTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]

@@ -59,6 +59,7 @@ public sealed partial class PeersTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Wiped_peers_join_the_members_that_the_list_omits() =>
         MemoryCluster.Play(async world =>
         {
@@ -94,6 +95,7 @@ public sealed partial class PeersTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void One_name_bootstraps_only_when_all_expected_nodes_resolve_and_survives_new_addresses() =>
         MemoryCluster.Play(async world =>
         {

@@ -98,6 +98,7 @@ public sealed class RecoveryGapTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_crash_before_the_gap_is_crossed_leaves_it_to_the_next_start() =>
         MemoryCluster.Play(async world =>
         {

@@ -3,6 +3,7 @@ using Graft.Consensus;
 namespace Graft.Tests;
 
 /// <summary>Tests the recovery of all groups on a and b, the survivors of five nodes.</summary>
+[Trait("Tier", "All")]
 public sealed class RecoveryPlanTests
 {
     private static readonly GroupId Shared = new(10);
@@ -11,7 +12,6 @@ public sealed class RecoveryPlanTests
     private static CancellationToken Token => CancellationToken.None;
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
@@ -43,7 +43,6 @@ public sealed class RecoveryPlanTests
         });
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_group_that_no_survivor_has_is_reported_before_any_write(bool hasSnapshot) =>

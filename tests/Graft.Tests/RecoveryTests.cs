@@ -300,6 +300,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_lost_majority_cannot_disrupt_a_named_survivor() =>
         MemoryCluster.Play(async world =>
         {

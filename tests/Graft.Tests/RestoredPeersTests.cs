@@ -10,6 +10,7 @@ public sealed class RestoredPeersTests
     private static readonly string[] Three = ["a", "b", "c"];
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("a,b,c")]
     [InlineData("b,c")]
     public void Peers_that_restore_the_same_backup_form_one_cluster(string restoring) =>
@@ -61,6 +62,7 @@ public sealed class RestoredPeersTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public void Different_backups_are_refused(bool isRecorded) =>

@@ -96,6 +96,7 @@ public sealed class RolloutTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(MemberKind.Voter, 4)]
     [InlineData(MemberKind.Witness, 4)]
     [InlineData(MemberKind.Learner, 3)]
@@ -234,6 +235,7 @@ public sealed class RolloutTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_new_leader_gives_a_member_at_another_address_a_whole_minute() =>
         MemoryCluster.Play(async world =>
         {

@@ -46,6 +46,7 @@ public sealed class SlowDiskTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_slow_learner_is_reported_and_can_be_removed() =>
         MemoryCluster.Play(async world =>
         {

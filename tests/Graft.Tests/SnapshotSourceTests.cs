@@ -234,6 +234,7 @@ public sealed class SnapshotSourceTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_leader_retains_its_log_during_a_peers_transfer() =>
         MemoryCluster.Play(async world =>
         {

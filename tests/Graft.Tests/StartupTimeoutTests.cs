@@ -3,6 +3,7 @@ using Graft.Consensus;
 namespace Graft.Tests;
 
 /// <summary>Every allowed timeout can start a cluster.</summary>
+[Trait("Tier", "All")]
 public sealed class StartupTimeoutTests
 {
     private static readonly WriteOptions Soon = new() { Timeout = TimeSpan.FromSeconds(2) };

@@ -4,10 +4,10 @@ using Graft.Network;
 namespace Graft.Tests;
 
 /// <summary>Non-members, however many, cannot disrupt members.</summary>
+[Trait("Tier", "All")]
 public sealed class StrangersTests
 {
     [Fact]
-    [Trait("Tier", "All")]
     public void Many_non_members_do_not_block_a_later_join() =>
         MemoryCluster.Play(async world =>
         {

@@ -69,6 +69,7 @@ public sealed class TypedNodeTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void All_nodes_resume_after_skipping_a_command_that_threw() =>
         MemoryCluster.Play(async world =>
         {

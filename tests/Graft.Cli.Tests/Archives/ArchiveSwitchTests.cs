@@ -4,6 +4,7 @@ using Graft.Sqlite;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests the archive commands on a cluster that switches from statements to effects.</summary>
+[Trait("Tier", "All")]
 public sealed class ArchiveSwitchTests
 {
     private const string Schema =
@@ -40,7 +41,6 @@ public sealed class ArchiveSwitchTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_base_after_the_switch_suffices_to_search_verify_and_restore()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(replication: ReplicationMode.Statements);

@@ -4,6 +4,7 @@ using Graft.Sqlite;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests the commands that read an archive, using an archive written from a real node's log.</summary>
+[Trait("Tier", "All")]
 public sealed class ArchiveTests
 {
     private const string Orders = "CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT)";
@@ -119,7 +120,6 @@ public sealed class ArchiveTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Writes_after_a_gap_are_dropped_only_with_allow_older()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -169,7 +169,6 @@ public sealed class ArchiveTests
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]
@@ -273,7 +272,6 @@ public sealed class ArchiveTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task The_archive_lists_its_cluster_and_restorable_range()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -343,7 +341,6 @@ public sealed class ArchiveTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Restoring_into_a_cluster_replaces_all_its_data()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -5,10 +5,10 @@ namespace Graft.Cli.Tests;
 /// <summary>
 /// Tests undoing a mistake such as a DELETE without a WHERE, after other clients have continued writing.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class ArchiveUndoTests
 {
     [Fact]
-    [Trait("Tier", "All")]
     public async Task The_rows_that_a_write_removed_come_back_and_no_later_write_is_lost()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();
@@ -42,7 +42,6 @@ public sealed class ArchiveUndoTests
 
     /// <summary>SQLite assigns rowids from 1 again once the table is empty.</summary>
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Rows_whose_rowid_was_reused_get_a_new_one_and_keep_their_children()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync();

@@ -4,12 +4,12 @@ using Graft.Sqlite;
 
 namespace Graft.Cli.Tests;
 
+[Trait("Tier", "All")]
 public sealed class ArchiveVerifyTests
 {
     private const string OfTheSystem = "libsqlite3.so.0";
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Verify_compares_the_restored_state_with_the_nodes_own()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(
@@ -58,7 +58,6 @@ public sealed class ArchiveVerifyTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Snapshot_exits_with_0_only_once_a_restorable_snapshot_is_stored()
     {
         await using ArchivedServer server = await ArchivedServer.StartAsync(isArchiving: true);
@@ -94,7 +93,6 @@ public sealed class ArchiveVerifyTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Writes_that_another_SQLite_applied_are_refused_and_the_snapshot_before_them_is_named()
     {
         Assert.SkipUnless(NativeLibrary.TryLoad(OfTheSystem, out _), $"This machine has no {OfTheSystem}.");
@@ -129,7 +127,6 @@ public sealed class ArchiveVerifyTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Effects_of_another_SQLite_are_restored_but_an_undo_needs_that_library()
     {
         Assert.SkipUnless(NativeLibrary.TryLoad(OfTheSystem, out _), $"This machine has no {OfTheSystem}.");

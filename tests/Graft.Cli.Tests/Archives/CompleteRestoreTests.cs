@@ -250,6 +250,7 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_rejected_load_reports_the_settings_that_were_changed()
     {
         await using GraftServer server = await StartAsync("new", archive: null);

@@ -104,6 +104,7 @@ public sealed class EmbeddedPredictionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Membership_changes_and_a_restore_are_audited_once()
     {
         await using (GraftNode node = await StartAsync("data"))

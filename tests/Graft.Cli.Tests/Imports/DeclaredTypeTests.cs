@@ -1,12 +1,12 @@
 namespace Graft.Cli.Tests;
 
 /// <summary>The files of other programs are converted by the declared types of the table's columns.</summary>
+[Trait("Tier", "All")]
 public sealed class DeclaredTypeTests(ImportServer server) : IClassFixture<ImportServer>
 {
     private const string Result = """{"item":0,"columns":["a"],"types":["blob"]}""";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("BLOB", "csv", "id,a\n1,\\x00ff\n2,\\x\n3,\n", "X'00FF' X'' NULL", "")]
     [InlineData("bytea", "csv", "id,a\n1,\\000\\\\\\377\n2,12\n3,\"\"\n", "X'005CFF' X'3132' X''", "escape format")]
     [InlineData("BLOB", "csv", "id,a\n1,\\x00\n2,\\x0\n", @"X'00' '\x0'", "line 3 is passed to SQLite as text")]

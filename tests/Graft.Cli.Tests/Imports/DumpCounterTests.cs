@@ -1,6 +1,7 @@
 namespace Graft.Cli.Tests;
 
 /// <summary>A dump never lowers an AUTOINCREMENT counter, however it is loaded.</summary>
+[Trait("Tier", "All")]
 public sealed class DumpCounterTests(ImportServer server) : IClassFixture<ImportServer>
 {
     private const string Head = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n";
@@ -14,7 +15,6 @@ public sealed class DumpCounterTests(ImportServer server) : IClassFixture<Import
         + "DELETE FROM old";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(Inserts, 0)]
     [InlineData(
         "DELETE FROM sqlite_sequence;\nINSERT INTO sqlite_sequence(rowid,name,seq) VALUES(1,'tag',9),(2,'old',2);",
@@ -56,7 +56,6 @@ public sealed class DumpCounterTests(ImportServer server) : IClassFixture<Import
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("DELETE FROM sqlite_sequence WHERE name='old';", "")]
     [InlineData("CREATE TABLE tag(a); DELETE FROM old; DELETE FROM sqlite_sequence;", "")]
     [InlineData("CREATE TABLE tag(a); UPDATE sqlite_sequence SET seq=1;", "old,1")]

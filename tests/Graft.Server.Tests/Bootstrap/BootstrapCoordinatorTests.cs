@@ -9,12 +9,12 @@ namespace Graft.Server.Tests;
 /// <summary>
 /// Tests, in simulated time, what nodes without data wait for and which of them bootstraps a cluster.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class BootstrapCoordinatorTests
 {
     private static readonly NodeAddress[] Three = [new("a", 1), new("b", 1), new("c", 1)];
 
     [Fact]
-    [Trait("Tier", "All")]
     public void Exactly_one_node_bootstraps_in_any_start_order()
     {
         for (ulong seed = 1; seed <= 200; seed++)
@@ -66,7 +66,6 @@ public sealed class BootstrapCoordinatorTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void An_unreachable_peer_blocks_bootstrap_indefinitely() =>
         WorldContext.Run(
             1,

@@ -82,6 +82,7 @@ public sealed class ChangesApiTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_browser_resumes_after_any_event_without_gaps_or_duplicates()
     {
         await using SqliteServer server = await StartAsync();
@@ -162,6 +163,7 @@ public sealed class ChangesApiTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_witness_refuses_streams_and_webhooks()
     {
         await using SqliteServer server = await StartAsync(TestServer.BeCalm);

@@ -6,6 +6,7 @@ using static Graft.Server.Tests.WebhookTests;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests receivers that keep a copy of tables, and that limit the size of a body.</summary>
+[Trait("Tier", "All")]
 public sealed class WebhookCopyTests
 {
     private const string Create = "CREATE TABLE big(id INTEGER PRIMARY KEY, v)";
@@ -16,7 +17,6 @@ public sealed class WebhookCopyTests
         + "INSERT INTO big(v) SELECT hex(zeroblob(3000)) FROM n";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(1UL, null)]
     [InlineData(2UL, "orders")]
     public async Task A_copy_survives_migrations_and_a_low_body_limit(ulong seed, string? table)
@@ -64,7 +64,6 @@ public sealed class WebhookCopyTests
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(1)]
     public async Task A_blocked_webhook_of_the_previous_release_continues_and_repeats_the_same_messages(int accepted)
@@ -103,7 +102,6 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_body_limit_that_is_lowered_during_a_transaction_causes_no_duplicates()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
@@ -123,7 +121,6 @@ public sealed class WebhookCopyTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Offsets_identify_accepted_changes_that_are_repeated_in_smaller_parts()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();

@@ -12,6 +12,7 @@ namespace Graft.Server.Tests;
 public sealed class WebhookTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Transactions_arrive_signed_in_order_and_in_bounded_parts()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
@@ -187,6 +188,7 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_stopped_webhook_raises_the_alert_and_no_report_contains_a_secret()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();

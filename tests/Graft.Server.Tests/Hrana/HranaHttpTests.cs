@@ -16,6 +16,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("/v1")]
     [InlineData("/v2")]
     [InlineData("/v3")]
@@ -157,6 +158,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("{}")]
     [InlineData("""{"requests":[{"type":"execute","stmt":{"sql":"SELECT 1"}}]}""")]
     public async Task A_cursor_without_a_batch_is_refused(string body) =>
@@ -222,6 +224,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
     /// <summary>The native client prepares every statement that it runs, by sending a describe request.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("BEGIN IMMEDIATE")]
     [InlineData("COMMIT")]
     [InlineData("SAVEPOINT a")]
@@ -356,6 +359,7 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
     /// <summary>Clients describe a prepared statement, and run it only if that succeeds.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("ALTER TABLE t ALTER COLUMN a TO a TEXT", 0)]
     [InlineData("CREATE TEMP TABLE u AS SELECT ? FROM t", 1)]
     public async Task A_statement_that_only_the_writer_can_run_is_described(string sql, int parameters)

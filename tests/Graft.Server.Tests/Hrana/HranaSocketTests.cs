@@ -14,6 +14,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("hrana2,hrana1", "hrana2")]
     [InlineData("hrana3-protobuf,hrana3,hrana2,hrana1", "hrana3-protobuf")]
     [InlineData("", null)]
@@ -125,6 +126,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("""{"type":"request","request":{"type":"open_stream"}}""", "the first message must be hello")]
     [InlineData("hello", "invalid Hrana JSON")]
     public async Task A_protocol_violation_closes_the_socket_with_a_reason(string message, string why)
@@ -156,6 +158,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_transaction_ends_with_its_socket()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
@@ -297,6 +300,7 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Closing_a_socket_releases_the_write_lock()
     {
         await using SqliteServer server = await StartLockingAsync(isAlone: true);

@@ -3,10 +3,10 @@ using System.Text.Json.Nodes;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests how an authenticated administrator manages users and tokens over HTTP.</summary>
+[Trait("Tier", "All")]
 public sealed class AccountsApiTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_user_is_made_changed_and_removed_with_its_tokens()
     {
         await cluster.SetAsync("root", "admin");

@@ -5,6 +5,7 @@ using Graft.Testing;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests listing, canceling and time-limiting work over HTTP.</summary>
+[Trait("Tier", "All")]
 public sealed class ActivityTests
 {
     private const string Endless = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
@@ -12,7 +13,6 @@ public sealed class ActivityTests
     private const string Path = "/api/v1/activity?timeout=90s";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("write", "/db/execute?timeout=1h")]
     [InlineData("query", "/db/query?timeout=1h&db_timeout=1h")]
     [InlineData("query", "/db/query?timeout=1h&db_timeout=1h&format=ndjson")]
@@ -168,7 +168,6 @@ public sealed class ActivityTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task An_endless_queued_write_keeps_its_step_budget()
     {
         await using SqliteServer server = await StartAsync();

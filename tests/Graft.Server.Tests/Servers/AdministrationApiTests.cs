@@ -112,6 +112,7 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("", "application/json")]
     [InlineData("{}", "application/json")]
     [InlineData("", "application/json; charset=utf-8")]
@@ -216,6 +217,7 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("GET", "/db/execute", 405)]
     [InlineData("DELETE", "/db/query", 405)]
     [InlineData("POST", "/remove", 405)]

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Graft.Server.Tests;
 
+[Trait("Tier", "All")]
 public sealed class AuditTests : IAsyncLifetime
 {
     private readonly SecuredServer _cluster = new() { Log = new KeptLog { Least = LogLevel.Information } };
@@ -21,7 +22,6 @@ public sealed class AuditTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Administrative_HTTP_requests_are_logged_without_secrets()
     {
         await SendAsync("POST", "/db/execute", """["CREATE TABLE t(a)"]""");

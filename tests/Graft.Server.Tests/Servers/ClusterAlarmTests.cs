@@ -7,6 +7,7 @@ namespace Graft.Server.Tests;
 public sealed class ClusterAlarmTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_node_without_a_quorum_still_reports_alarms()
     {
         await using TestServer left = await TestServer.StartAsync(TestServer.BeCalm);

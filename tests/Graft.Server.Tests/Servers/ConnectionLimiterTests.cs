@@ -10,6 +10,7 @@ public sealed class ConnectionLimiterTests
     private static CancellationToken Over => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("")]
     [InlineData("GET /livez HTTP/1.1\r\n")]
     [InlineData("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")]

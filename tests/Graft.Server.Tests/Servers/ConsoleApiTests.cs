@@ -157,6 +157,7 @@ public sealed class ConsoleApiTests(SecuredServer cluster) : IClassFixture<Secur
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Metrics_history_is_available_for_charts()
     {
         JsonNode history = await Poll.UntilAsync(

@@ -276,6 +276,7 @@ public sealed class GraftServerTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(HttpStatusCode.Forbidden, "/db/query?q=SELECT+x", "cross-site", "no-cors")]
     [InlineData(HttpStatusCode.Forbidden, "/db/query?q=SELECT+x", "cross-site", "navigate")]
     [InlineData(HttpStatusCode.Forbidden, "/db/query?q=SELECT+x", "same-site", "no-cors")]

@@ -32,6 +32,7 @@ public sealed class GraftTestServerTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Servers_have_separate_databases_and_clean_up()
     {
         string folder = "";

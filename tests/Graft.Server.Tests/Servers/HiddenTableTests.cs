@@ -6,6 +6,7 @@ namespace Graft.Server.Tests;
 /// <summary>
 /// Tests that the defaults, constraints, columns and indexes of a table do not leak to a user who may not read it.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
     private const string Schema = """
@@ -65,7 +66,6 @@ public sealed class HiddenTableTests(SecuredServer cluster) : IClassFixture<Secu
         ];
 
     [Theory]
-    [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
     public async Task No_endpoint_reveals_the_schema_of_an_unreadable_table(string sql)
     {

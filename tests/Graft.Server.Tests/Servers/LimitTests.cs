@@ -38,6 +38,7 @@ public sealed class LimitTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("max_rows=2", "the query has more than 2 rows; add a LIMIT clause, or raise the row limit")]
     [InlineData("max_bytes=600", "the result would exceed 600 bytes; select less data, or raise the result size limit")]
     public async Task An_oversized_result_does_not_affect_other_queries(string limit, string why)
@@ -65,6 +66,7 @@ public sealed class LimitTests : IAsyncLifetime
 
     /// <summary>rqlite accepts a megabyte of URL and headers.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(12_000)]
     [InlineData(500_000)]
     public async Task A_long_statement_can_be_passed_in_the_URL(int length)

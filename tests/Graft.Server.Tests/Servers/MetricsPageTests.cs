@@ -66,6 +66,7 @@ public sealed class MetricsPageTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Two_scrapers_at_the_same_time_get_whole_answers()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();

@@ -6,6 +6,7 @@ using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
+[Trait("Tier", "All")]
 public sealed class NodeNameTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -25,7 +26,6 @@ public sealed class NodeNameTests
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(null)]
     [InlineData("ann")]
     public async Task An_existing_node_is_not_renamed(string? name)
@@ -37,7 +37,6 @@ public sealed class NodeNameTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_configured_name_replaces_the_default_name_permanently()
     {
         var disk = new MemoryDisk();

@@ -8,6 +8,7 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
     private static readonly string[] Ours = ["/api/", "/livez", "/readyz", "/metrics"];
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Each_endpoint_is_there_with_its_methods_and_its_permission()
     {
         JsonObject paths = (await ReadAsync())["paths"]!.AsObject();

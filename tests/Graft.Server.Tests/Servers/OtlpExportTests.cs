@@ -64,6 +64,7 @@ public sealed class OtlpExportTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_collector_that_hangs_does_not_hold_up_the_stop()
     {
         var asked = new TaskCompletionSource<HttpContext>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,6 +12,7 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     private const string Duplicate = """["INSERT INTO t VALUES (1)"]""";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects)]
     [InlineData(ReplicationMode.Statements)]
     public async Task A_write_resolves_to_its_own_response(ReplicationMode mode)

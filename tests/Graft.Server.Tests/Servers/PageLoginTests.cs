@@ -90,6 +90,7 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
 
     /// <summary>The cookie may have been copied.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_cookie_ends_on_all_nodes_when_its_browser_logs_out()
     {
         SqliteServer second = await cluster.AddServerAsync();
@@ -150,6 +151,7 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("GET", "/db/query?level=none&q=SELECT+1", "", "", 200)]
     [InlineData("GET", "/db/query?level=none&q=SELECT+1", "", "same-origin", 200)]
     [InlineData("GET", "/api/v1/cluster", "", "same-site", 403)]

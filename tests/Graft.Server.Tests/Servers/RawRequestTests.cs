@@ -10,6 +10,7 @@ public sealed class RawRequestTests
     private static CancellationToken Over => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("FFFFFFFFFFFFFFFF")]
     [InlineData("FFFFFFFFF")]
     [InlineData("80000000")]

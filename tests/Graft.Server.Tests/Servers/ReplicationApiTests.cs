@@ -6,6 +6,7 @@ using Graft.TestServer;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests the replication mode of a new server, and the switch over HTTP.</summary>
+[Trait("Tier", "All")]
 public sealed class ReplicationApiTests
 {
     private const string Route = "/api/v1/replication";
@@ -13,7 +14,6 @@ public sealed class ReplicationApiTests
     private const string Fill = """["CREATE TABLE t(a)", "INSERT INTO t VALUES (1)"]""";
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Statements, ReplicationMode.Effects)]
     [InlineData(ReplicationMode.Effects, ReplicationMode.Statements)]
     public async Task The_option_chooses_the_mode_of_a_new_cluster_only(ReplicationMode first, ReplicationMode later)

@@ -69,6 +69,7 @@ public sealed class RpcTests(SecuredServer cluster) : IClassFixture<SecuredServe
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Permissions_are_the_same_as_for_other_protocols()
     {
         await cluster.SetAsync("reader", "read");

@@ -153,6 +153,7 @@ public sealed class SharedPortTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_same_certificates_serve_clients_and_nodes()
     {
         using var certificates = new Certificates();

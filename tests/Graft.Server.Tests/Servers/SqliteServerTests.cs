@@ -125,6 +125,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("/db/execute")]
     [InlineData("/db/request")]
     public async Task An_unexpected_row_count_rolls_back_the_request(string path)
@@ -189,6 +190,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
     // Clients that store their schema version in user_version send all their statements to /db/request.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PRAGMA user_version = 6")]
     [InlineData("PRAGMA user_version(6)")]
     [InlineData("SELECT 1; PRAGMA user_version = 6")]
@@ -408,6 +410,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
 
     /// <summary>Covers a short body, and one that is large enough to be spooled to a file.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(600_000)]
     public async Task SQL_with_a_BOM_and_trailing_zero_bytes_is_loaded(int blanks)
@@ -484,6 +487,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("u", "400 no such table: u")]
     [InlineData("t,u&compress", "400 no such table: u")]
     [InlineData("v,T", "200 PRAGMA")]
@@ -499,6 +503,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("", 30_000, "{\"end\":true,\"level\":\"linearizable\"")]
     [InlineData(
         "&max_rows=20000",
@@ -581,6 +586,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("PK\u0003\u0004.", "a ZIP archive")]
     [InlineData("%PDF-1.7", "a PDF document")]
     [InlineData("7\u007f\u0006\u0082", "the WAL file of a database")]
@@ -705,6 +711,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Vitals_report_disk_commits_and_the_persisted_last_backup()
     {
         string directory = Directory.CreateTempSubdirectory("graft-server-").FullName;
@@ -745,6 +752,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Data_survives_a_restart()
     {
         string directory = Directory.CreateTempSubdirectory("graft-server-").FullName;

@@ -7,6 +7,7 @@ using Graft.Sqlite;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests that a node whose accounts are not current tells clients to retry, on every protocol.</summary>
+[Trait("Tier", "All")]
 public sealed class StaleAccountTests : IAsyncLifetime
 {
     private const string Halted = "this node has stopped applying writes and can't verify credentials";
@@ -135,7 +136,6 @@ public sealed class StaleAccountTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task A_node_that_lost_its_database_serves_nobody_until_it_catches_up_even_after_restarts()
     {
         string token = await JoinAndStopAsync();
@@ -229,7 +229,6 @@ public sealed class StaleAccountTests : IAsyncLifetime
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("NoCluster")]
     [InlineData("Witness")]
     [InlineData("Removed")]

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests the startup warnings about options that have no effect.</summary>
+[Trait("Tier", "All")]
 public sealed class StartNoticeTests
 {
     [Fact]

@@ -83,6 +83,7 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
 
     /// <summary>The clients hold more connections than the limit allows, with requests that never complete.</summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("POST /api/v1/login HTTP/1.1\r\nHost: a\r\nX-Graft: 1\r\nContent-Length: 4000\r\n\r\n{")]
     [InlineData(
         "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"

@@ -61,6 +61,7 @@ public sealed class TimelineTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_file_stays_small()
     {
         Timeline timeline = Open();

@@ -7,6 +7,7 @@ namespace Graft.Server.Tests;
 public sealed class TlsRejectionTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, "the client sent no certificate")]
     [InlineData(true, "the client certificate 'CN=app' .*(not signed by a trusted CA|NotSignatureValid)")]
     public async Task The_log_gives_the_address_and_the_reason(bool hasCertificate, string reason)

@@ -5,6 +5,7 @@ using Graft.Sqlite;
 namespace Graft.Server.Tests;
 
 /// <summary>Every write carries its sender, who is authorized at the write's position in the log.</summary>
+[Trait("Tier", "All")]
 public sealed class WriteSenderTests : IAsyncLifetime
 {
     private const string Insert = "INSERT INTO t VALUES (1)";
@@ -69,7 +70,6 @@ public sealed class WriteSenderTests : IAsyncLifetime
     }
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("remove", "user ada no longer exists")]
     [InlineData("revoke", "was revoked")]
     [InlineData("password", "the password of ada has changed")]

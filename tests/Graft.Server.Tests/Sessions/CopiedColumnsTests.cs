@@ -4,6 +4,7 @@ using Graft.Sqlite;
 namespace Graft.Server.Tests;
 
 /// <summary>A libSQL client's table rebuild must not read a missing double-quoted column as a string.</summary>
+[Trait("Tier", "All")]
 public sealed class CopiedColumnsTests
 {
     // «name» is sent in double quotes, and must end up in backticks. Only the table log(id, event) exists, and ¶

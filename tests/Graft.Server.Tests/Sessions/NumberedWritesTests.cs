@@ -26,6 +26,7 @@ public sealed class NumberedWritesTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0, true, true)]
     [InlineData(0, false, false)]
     [InlineData(10, true, false)]

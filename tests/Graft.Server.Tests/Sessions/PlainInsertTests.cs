@@ -10,6 +10,7 @@ namespace Graft.Server.Tests;
 public sealed class PlainInsertTests
 {
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("")]
     [InlineData("AUTOINCREMENT")]
     public async Task A_plain_insert_skips_rowids_used_by_an_open_transaction(string kind)
@@ -41,6 +42,7 @@ public sealed class PlainInsertTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Rows_that_were_deleted_before_its_beginning_leave_no_gap()
     {
         await using SqliteServer server = await StartAsync();
@@ -61,6 +63,7 @@ public sealed class PlainInsertTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Many_plain_inserts_at_once_take_effect_once_each()
     {
         await using SqliteServer server = await StartAsync();
@@ -109,6 +112,7 @@ public sealed class PlainInsertTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("CREATE TEMP TABLE c(a); CREATE TEMP TRIGGER g INSERT ON t BEGIN INSERT INTO c VALUES (1); END")]
     [InlineData("CREATE TABLE c(a REFERENCES t ON DELETE CASCADE); INSERT INTO c VALUES (1); PRAGMA foreign_keys=OFF")]
     public async Task An_open_transaction_does_not_cost_an_insert_its_connections_state(string setup)

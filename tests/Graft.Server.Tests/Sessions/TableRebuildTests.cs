@@ -4,6 +4,7 @@ using Graft.Sqlite;
 namespace Graft.Server.Tests;
 
 /// <summary>Migrations that rebuild a referenced table through the server, and the setting that affects them.</summary>
+[Trait("Tier", "All")]
 public sealed class TableRebuildTests
 {
     private const string Schema =

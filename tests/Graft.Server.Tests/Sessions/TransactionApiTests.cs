@@ -61,6 +61,7 @@ public sealed class TransactionApiTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_conflict_returns_409_and_another_node_returns_421()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
@@ -90,6 +91,7 @@ public sealed class TransactionApiTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_request_that_is_all_or_nothing_is_so_within_a_transaction()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();

@@ -7,6 +7,7 @@ namespace Graft.Server.Tests;
 /// <summary>
 /// Tests that an interactive transaction is subject to its account's permissions, both while it is open and at commit.
 /// </summary>
+[Trait("Tier", "All")]
 public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
     private const string Lacks = "lacks the permission write";
@@ -97,7 +98,6 @@ public sealed class TransactionRightsTests(SecuredServer cluster) : IClassFixtur
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public async Task Permissions_are_enforced_over_the_client_protocol()
     {
         await MakeAsync("by_client");

@@ -74,6 +74,7 @@ public sealed class ChangeSchemaTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(
         "CREATE TABLE t(id INTEGER /* x */ CONSTRAINT x PRIMARY KEY DESC, \"check\" DECIMAL(1, 2) DEFAULT 'x' "
             + "CHECK (id IN (1, 2)) REFERENCES x, g INT GENERATED ALWAYS AS ('x') STORED -- x\n)",

@@ -51,6 +51,7 @@ public sealed class InterruptedChangeStreamTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_grant_in_the_middle_of_a_hidden_row_delivers_the_whole_row()
     {
         await using TestDatabase database = await OpenAsync();

@@ -9,6 +9,7 @@ public sealed class RowCopyTests
     private const string TwoPages = "CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(300000))";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("x_content", "fts5(a, content='x_content')")]
     [InlineData("x_content", "fts5(a, CONT = '', contentless_unindexed=1)")]
     [InlineData("x_docsize", "fts5(a UNINDEXED, b, content='', contentless_unindexed=1, columnsize='0')")]

@@ -13,6 +13,7 @@ public sealed class ConnectionStateTests
     private const string Big = "CREATE TEMP TABLE big AS SELECT id, zeroblob(1200000) AS v FROM t";
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_retry_after_a_failover_returns_the_parked_rows() =>
         ClusterTests.Play(
             static async (world, at) =>
@@ -72,6 +73,7 @@ public sealed class ConnectionStateTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_commit_that_destroys_stored_values_must_drop_its_large_table() =>
         StateClient.Play(Schema, static async client =>
         {
@@ -97,6 +99,7 @@ public sealed class ConnectionStateTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_discarded_table_can_only_be_dropped() => StateClient.Play(Schema, static async client =>
         {
             await client.SucceedAsync(

@@ -147,6 +147,7 @@ public sealed class ExecutorFailureTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("VACUUM")]
     [InlineData("UPDATE t SET b=randomblob(1e6)")]
     public async Task Lack_of_scratch_space_rejects_the_write(string sql)

@@ -10,6 +10,7 @@ public sealed class ExecutorTests
         "CREATE TABLE t(a UNIQUE, b); INSERT INTO t VALUES (1, zeroblob(1e5)); UPDATE t SET b=0";
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT * FROM t")]
     [InlineData("UPDATE t SET b=0")]
     [InlineData("INSERT INTO t VALUES (2, randomblob(5e4)), (1, 0)")]

@@ -34,6 +34,7 @@ public sealed class TimeLimitTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(0, 60)]
     [InlineData(1, 60)]
     [InlineData(90, 90)]
@@ -77,6 +78,7 @@ public sealed class TimeLimitTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_setting_replaces_the_standard_budgets_of_writes_and_transactions()
     {
         await using TestDatabase database = await OpenAsync();

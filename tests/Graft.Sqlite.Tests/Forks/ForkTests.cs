@@ -107,6 +107,7 @@ public sealed class ForkTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Only_pages_that_change_during_a_forks_life_are_kept()
     {
         using var database = new ForkedDatabase();
@@ -211,6 +212,7 @@ public sealed class ForkTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_long_transaction_of_a_fork_has_a_limit_of_its_own()
     {
         using var database = new ForkedDatabase(bytesMax: 30 << 20);

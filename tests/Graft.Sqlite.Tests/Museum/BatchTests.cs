@@ -228,6 +228,7 @@ public sealed class BatchTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task AVacuumChangesNoStepOfWhatIsCachedAsync()
     {
         for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 6UL, soak: 8UL); seed++)
@@ -251,6 +252,7 @@ public sealed class BatchTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("fts4")]
     [InlineData("fts5")]
     public async Task Internal_index_writes_do_not_count_for_the_next_statement(string module) =>
@@ -269,6 +271,7 @@ public sealed class BatchTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task IndexesOfEveryModuleAgreeToTheLastShadowRowAsync()
     {
         string[] answers = await Agreement.OfAsync(
@@ -303,6 +306,7 @@ public sealed class BatchTests
     /// as the reference.
     /// </summary>
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("fts4")]
     [InlineData("fts5")]
     public async Task ACommandToAFullTextIndexLeavesTheLastRowidAsItWasAsync(string module)

@@ -252,6 +252,7 @@ public sealed class PageVfsTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SAVEPOINT s", "ROLLBACK")]
     [InlineData("UPDATE t SET b=printf('%.4000c', 'y'); SAVEPOINT s", "ROLLBACK TO s")]
     public void A_flipped_bit_in_a_spilled_journal_fails_the_rollback(string before, string rollback)

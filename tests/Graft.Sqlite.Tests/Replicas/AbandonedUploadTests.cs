@@ -12,6 +12,7 @@ public sealed class AbandonedUploadTests
     );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void Writes_resume_after_incomplete_requests_have_filled_the_disk(bool restarts) =>

@@ -62,6 +62,7 @@ public sealed class DamageRepairTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_node_whose_snapshots_are_damaged_too_fetches_one() => Play(ReplicationMode.Effects, 3, async () =>
         {
             await CompactAndDamageSnapshotsAsync("b");
@@ -138,6 +139,7 @@ public sealed class DamageRepairTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(DiskCall.Write, 1)]
     [InlineData(DiskCall.Write, 20)]
     [InlineData(DiskCall.Rename, 1)]

@@ -15,6 +15,7 @@ public sealed class EffectsClusterTests
     private static readonly CancellationToken None = CancellationToken.None;
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_new_cluster_survives_leader_loss_and_a_restart_and_accepts_a_new_node() =>
         Play(ReplicationMode.Effects, static async cluster =>
         {
@@ -26,6 +27,7 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_switch_under_writes_loses_and_repeats_none_of_them() =>
         Play(ReplicationMode.Statements, static async cluster =>
         {
@@ -133,6 +135,7 @@ public sealed class EffectsClusterTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("down", "is unreachable")]
     [InlineData("full", "of free disk space")]
     [InlineData("old", "finish the upgrade first")]
@@ -209,6 +212,7 @@ public sealed class EffectsClusterTests
         });
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(3, ReplicationMode.Statements)]
     [InlineData(4, ReplicationMode.Effects)]
     public void A_cluster_that_is_bootstrapped_with_an_older_node_starts_like_its_release(
@@ -235,6 +239,7 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Witnesses_and_learners_follow_the_switch() => Play(ReplicationMode.Statements, static async cluster =>
         {
             MemoryCluster world = cluster.World;
@@ -285,6 +290,7 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_new_database_keeps_no_old_file_and_a_snapshot_of_an_idle_node_compacts_the_log() =>
         Play(ReplicationMode.Effects, static async cluster =>
         {

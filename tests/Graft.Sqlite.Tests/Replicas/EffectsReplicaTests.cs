@@ -407,6 +407,7 @@ public sealed class EffectsReplicaTests
 
     /// <summary>Uses real threads and files. Streams and backups start on any thread, even during a commit.</summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Reads_on_other_threads_never_fail_or_go_back_during_a_switch_and_replacementsAsync()
     {
         string root = TestDatabase.NewRoot();

@@ -4,12 +4,12 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that nodes reclaim disk space by themselves. Sizes are in units of the test cluster.</summary>
 [Trait(TestReplication.Trait, TestReplication.Effects)]
+[Trait("Tier", "All")]
 public sealed class FiniteDiskTests
 {
     private static readonly CancellationToken None = CancellationToken.None;
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(ReplicationMode.Effects, 64, 1, 400, 400)]
     [InlineData(ReplicationMode.Effects, 64, 16, 400, 400)]
     [InlineData(ReplicationMode.Effects, 64, 64, 400, 400)]
@@ -34,7 +34,6 @@ public sealed class FiniteDiskTests
         });
 
     [Fact]
-    [Trait("Tier", "All")]
     public void An_idle_group_gives_up_its_log_when_another_group_needs_the_space() =>
         FiniteDiskCluster.Play(ReplicationMode.Effects, [500], static async cluster =>
         {
@@ -49,7 +48,6 @@ public sealed class FiniteDiskTests
         });
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_node_that_gets_no_writes_reclaims_space_when_its_disk_fills_up(bool restarts) =>
@@ -91,7 +89,6 @@ public sealed class FiniteDiskTests
         });
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(2)]
     [InlineData(25)]
     [InlineData(85)]
@@ -115,7 +112,6 @@ public sealed class FiniteDiskTests
         });
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_database_that_cannot_grow_is_reported_as_a_full_disk_until_there_is_space(bool deletes) =>

@@ -187,6 +187,7 @@ public sealed class GeneratedIdTests
     /// Each transaction inserts a parent row and three children and receives their IDs. They can commit in any order.
     /// </summary>
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Twenty_concurrent_transactions_commit_on_the_first_try()
     {
         const int Clients = 20;

@@ -10,6 +10,7 @@ public sealed class LostNodeTests
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]

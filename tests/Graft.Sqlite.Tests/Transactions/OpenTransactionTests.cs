@@ -46,6 +46,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_concurrent_change_to_read_rows_conflicts_and_is_retried() =>
         Play(
             static async (world, at) =>
@@ -82,6 +83,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Twenty_concurrent_inserts_commit_on_the_first_try() =>
         Play(
             static async (world, at) =>
@@ -177,6 +179,7 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void The_fork_pool_follows_recent_demand() =>
         Play(
             static async (world, at) =>

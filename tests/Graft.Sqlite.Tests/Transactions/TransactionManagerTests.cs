@@ -51,6 +51,7 @@ public sealed class TransactionManagerTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_sort_in_a_transaction_cannot_fill_the_disk()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>

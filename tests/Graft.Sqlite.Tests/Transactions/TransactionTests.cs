@@ -69,6 +69,7 @@ public sealed class TransactionTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SELECT balance FROM account WHERE id=1", "UPDATE account SET balance=99 WHERE id=2")]
     [InlineData("SELECT balance > 10 FROM account WHERE id=1", "UPDATE account SET balance=99 WHERE id=1")]
     [InlineData("SELECT max(balance) FROM account", "UPDATE account SET balance=8 WHERE id=3")]
@@ -153,6 +154,7 @@ public sealed class TransactionTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("SAVEPOINT graft_entry", "are reserved for Graft")]
     [InlineData("RELEASE graft_entry", "are reserved for Graft")]
     [InlineData("ROLLBACK TO Graft_Entry", "are reserved for Graft")]
@@ -203,6 +205,7 @@ public sealed class TransactionTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData("UPDATE child SET p=x.a FROM found AS x WHERE p=-1")]
     [InlineData("UPDATE OR ABORT child SET p=x.a FROM found AS x WHERE p=-1")]
     [InlineData("SELECT * FROM found WHERE found MATCH '\"'")]

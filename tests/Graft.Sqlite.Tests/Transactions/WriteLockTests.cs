@@ -6,6 +6,7 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>The write lock in a cluster of the leader "a" and the followers "b" and "c".</summary>
 [Trait(TestReplication.Trait, TestReplication.Effects)]
+[Trait("Tier", "All")]
 public sealed class WriteLockTests
 {
     private const string Read = "SELECT n FROM t WHERE id = 1";
@@ -16,7 +17,6 @@ public sealed class WriteLockTests
     private static readonly SqlTransactionOptions Locking = new() { TakesWriteLock = true };
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     [InlineData("abc")]
@@ -66,7 +66,6 @@ public sealed class WriteLockTests
         );
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData(Add, Read, "1")]
     [InlineData("CREATE TABLE u AS SELECT 7", "SELECT * FROM u", "7")]
     [InlineData("DELETE FROM t", "INSERT OR ROLLBACK INTO t VALUES (1, 5) RETURNING n", "5")]
@@ -206,7 +205,6 @@ public sealed class WriteLockTests
         );
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("a", false)]
     [InlineData("b", false)]
     [InlineData("a", true)]
@@ -272,7 +270,6 @@ public sealed class WriteLockTests
         );
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     public void Waiters_have_their_own_limit_and_leave_room_for_other_transactions(string node) =>
@@ -293,7 +290,6 @@ public sealed class WriteLockTests
         );
 
     [Theory]
-    [Trait("Tier", "All")]
     [InlineData("a")]
     [InlineData("b")]
     public void The_time_in_which_a_holders_call_runs_does_not_count(string node) =>

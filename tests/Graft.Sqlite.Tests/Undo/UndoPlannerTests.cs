@@ -234,6 +234,7 @@ public sealed class UndoPlannerTests
     }
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

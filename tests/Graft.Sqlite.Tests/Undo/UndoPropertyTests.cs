@@ -49,6 +49,7 @@ public sealed class UndoPropertyTests
     public void A_second_undo_can_renumber_a_row_that_the_first_one_skipped() => Assert.Null(Run(45));
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(834)]
     [InlineData(1193)]
     public void A_dropped_table_that_restricts_its_own_deletes_is_restored(int seed) =>

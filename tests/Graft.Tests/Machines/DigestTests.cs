@@ -209,6 +209,7 @@ public sealed class DigestTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void An_idle_group_is_not_compared_again() =>
         Play(
             async (world, _, made) =>

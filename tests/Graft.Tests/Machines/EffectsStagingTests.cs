@@ -186,6 +186,7 @@ public sealed class EffectsStagingTests
 
     // Every mix of parts, overflow, void entries and sessions must end alike, wherever batches end and processes die.
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]

@@ -181,6 +181,7 @@ public sealed class LongLivedMachineTests
         );
 
     [Theory]
+    [Trait("Tier", "All")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_large_snapshot_round_trips_and_is_split_between_characters(bool isText)

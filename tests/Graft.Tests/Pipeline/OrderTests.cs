@@ -113,6 +113,7 @@ public sealed class OrderTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Batches_are_larger_while_many_writes_wait_for_the_executor() =>
         ToyCluster.Play(async cluster =>
         {

@@ -119,6 +119,7 @@ public sealed class ResetTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Parts_are_read_only_as_fast_as_they_are_applied() =>
         ToyCluster.Play(async cluster =>
         {
@@ -162,6 +163,7 @@ public sealed class ResetTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_write_whose_transfer_is_interrupted_takes_effect_once_on_the_next_leader() =>
         ToyCluster.Play(async cluster =>
         {

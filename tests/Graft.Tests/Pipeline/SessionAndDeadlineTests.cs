@@ -113,6 +113,7 @@ public sealed class SessionAndDeadlineTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_write_that_has_not_started_is_rejected_unless_its_number_is_in_flight() =>
         ToyCluster.Play(async cluster =>
         {

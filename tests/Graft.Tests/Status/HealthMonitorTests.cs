@@ -8,6 +8,7 @@ namespace Graft.Tests;
 public sealed class HealthMonitorTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void The_log_is_quiet_until_a_condition_lasts_and_then_records_its_start_and_end() =>
         MemoryCluster.Play(async world =>
         {
