@@ -81,7 +81,10 @@ internal sealed class TrackedFiles(
             )
             .Concat(
                 // The log also opens the spare segments beside its tracked ones.
-                from directory in files.Where(static file => file.Use == FileUse.Log).Select(DirectoryOf).Distinct()
+                from directory in files
+                    .Where(static file => file.Use == FileUse.Log)
+                    .Select(DirectoryOf)
+                    .Distinct(StringComparer.Ordinal)
                 where directory.Length > 0
                 from name in TryList(directory)
                 where name.StartsWith(SparePrefix, StringComparison.Ordinal)
