@@ -38,11 +38,9 @@ internal static class SharedSettingRules
         {
             string[] values =
             [
-                .. from each in voters
-                let value = fact.Text(each.Vitals)
-                where value is not null
-                group each by value into same
-                select $"{MemberText.Names(same)}: {(same.Key.Length > 0 ? same.Key : "none")}",
+                .. from same in voters.GroupBy(each => fact.Text(each.Vitals), StringComparer.Ordinal)
+                where same.Key is not null
+                select $"{MemberText.Names(same)}: {(same.Key is "" ? "none" : same.Key)}",
             ];
             if (values.Length > 1)
             {
