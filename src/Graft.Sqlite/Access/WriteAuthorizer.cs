@@ -19,11 +19,10 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     private readonly HashSet<string> _fullTextTables = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _mergingTables = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _shadowTables = new(StringComparer.OrdinalIgnoreCase);
-    private readonly HashSet<string> _written = new(StringComparer.OrdinalIgnoreCase);
+    private readonly TriggerCharges _triggers = new();
     private readonly HashSet<TableWrite> _writes = [];
     private SchemaCosts _costs = SchemaCosts.Empty;
     private (byte[] Altered, bool HasOpenForeignKeys) _prepared = ([], false);
-    private long _stepsLeft;
     private bool _isRunning;
     private StatementTraits _runningTraits;
 
@@ -74,7 +73,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     private SqlErrors Errors => SqlErrors.For(rules);
 
     /// <summary>The cost of compiling the triggers that the statement fires.</summary>
-    internal SqlCost Triggers { get; private set; }
+    internal SqlCost Triggers => _triggers.Total;
 
     /// <summary>
     /// The schema's reasons to reject writes to a table: objects that depend on the table's shadow tables, and the
@@ -100,8 +99,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     {
         _prepared = (altered, hasOpenForeignKeys);
         (IsTrusted, _isRunning, Traits, Refusal) = (false, false, StatementTraits.None, null);
-        (_costs, _stepsLeft, Triggers) = (costs, stepsLeft, default);
-        _written.Clear();
+        _costs = costs;
+        _triggers.Reset(stepsLeft);
         _writes.Clear();
     }
 
@@ -466,7 +465,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             return Refuse(call);
         }
 
-        if (!_isRunning && !IsAffordable(table))
+        if (!_isRunning && !_triggers.TryAdd(table, _costs.OfTriggers(table)))
         {
             return AuthorizerResult.Deny;
         }
@@ -546,18 +545,6 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
         return OwnNames.Is(database, "temp"u8) && !ReplicatesEffects ? Refuse(Errors.TemporaryObject)
             : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
             : AuthorizerResult.Allow;
-    }
-
-    // SQLite calls the authorizer before compiling a table's triggers, and compiles them once per statement.
-    private bool IsAffordable(ReadOnlySpan<byte> table)
-    {
-        SqlCost cost = _costs.OfTriggers(table);
-        if (cost.Words > 0 && _written.Add(Encoding.UTF8.GetString(table)))
-        {
-            Triggers = Triggers.With(cost);
-        }
-
-        return Triggers.Work <= _stepsLeft;
     }
 
     // SQLite also protects shadow tables from clients, but 3.35 loses track of them after a VACUUM
