@@ -80,7 +80,7 @@ internal sealed class TrackedFiles(
                 )
             )
             .Concat(
-                // The log also opens the spare segments beside its tracked ones.
+                // The log also opens its spare segments, which are not tracked.
                 from directory in files
                     .Where(static file => file.Use == FileUse.Log)
                     .Select(DirectoryOf)
