@@ -168,7 +168,12 @@ public sealed class RestoreTests
             Assert.Contains("malformed", write.Talk, StringComparison.Ordinal);
             Assert.Contains($"warning: {SettingRows.LostWarning}", restored.Talk, StringComparison.Ordinal);
             Assert.Contains("\"warning\"", restored.Out, StringComparison.Ordinal);
-            Assert.Contains(log.Lines, static line => line.Contains(SettingRows.LostWarning, StringComparison.Ordinal));
+
+            // The node writes its log in a separate work item.
+            await Poll.UntilAsync(
+                () => log.Lines.Any(static line => line.Contains(SettingRows.LostWarning, StringComparison.Ordinal)),
+                () => string.Join('\n', log.Lines)
+            );
 
             Task<TestTerminal> RunAsync(GraftServer node, int exitCode, params string[] arguments) =>
                 new TestTerminal().ExpectAsync(
