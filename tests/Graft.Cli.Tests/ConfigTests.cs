@@ -13,6 +13,18 @@ public sealed class ConfigTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
+    [InlineData("start")]
+    [InlineData("sql")]
+    public void A_call_to_another_member_uses_the_file_that_the_config_flag_names(string command)
+    {
+        string path = Path.Join(_home, "node.yml");
+        File.WriteAllText(path, "tls: true\n");
+        Invocation run = GraftProgram.Read([command, "--config", path], new TestTerminal().Terminal);
+
+        Assert.NotNull(run.ForTarget("127.0.0.1:1", isSameCluster: true).Tls);
+    }
+
+    [Theory]
     [InlineData("true True TRUE yes Yes YES y Y on On ON", "1")]
     [InlineData("false False FALSE no No NO n N off Off OFF", "0")]
     public void Every_YAML_boolean_is_accepted(string words, string expected) =>

@@ -215,7 +215,7 @@ internal sealed class Invocation
         try
         {
             return await _globals.RunOther(
-                [.. words, "-c", string.Join(',', Seeds.Addresses), .. flags],
+                [.. words, "-c", string.Join(',', Seeds.Addresses), .. flags, .. ConfigFlag],
                 _machine with
                 {
                     Out = output,
@@ -250,7 +250,7 @@ internal sealed class Invocation
             && (isSameCluster || !(setting.IsOfCluster || setting == SettingCatalog.Context))
         );
         return _globals.ReadOther(
-            [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags],
+            [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags, .. ConfigFlag],
             isSameCluster ? _machine : _machine with { IgnoresDefaultLogin = !isContext }
         );
     }
@@ -258,6 +258,9 @@ internal sealed class Invocation
     /// <summary>Returns the value of a setting's global flag, or null if the flag wasn't passed.</summary>
     internal string? FlagValue(Setting setting) =>
         FlagsThat(each => each == setting) is [_, .., var last] ? last : null;
+
+    // The flag isn't a setting, but a derived command must read the same files.
+    private string[] ConfigFlag => Typed.GetValue(_globals.Config) is { } path ? [_globals.Config.Name, path] : [];
 
     private string[] FlagsThat(Func<Setting, bool> isWanted) =>
         [
