@@ -224,6 +224,12 @@ public sealed class CallConnection : IAsyncDisposable
     {
         Span<byte> head = stackalloc byte[CallCodec.RequestHeadBytes];
         CallCodec.WriteRequest(head, method, group, hops, timeout + extension);
+
+        // If no other request is likely to share the write, this thread sends the request instead of waking another.
+        // The count is only a hint, and so needs no lock.
+        bool isAlone = _pending.Count == 0 || ResponseBatcher.IsResumedAlone;
+        using InlineWork.Gathering sending =
+            isAlone && body.Length <= ResponseBatcher.DeferredBytesMax ? InlineWork.Gather() : default;
         lock (_gate)
         {
             if (_closeReason is not null)

@@ -40,9 +40,15 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
     [ThreadStatic]
     private static Batch? _running;
 
+    [ThreadStatic]
+    private static bool _isResumedAlone;
+
     // Only the connection's read loop uses this field.
     private Batch? _collecting;
     private long _pausedUntil = long.MinValue;
+
+    /// <summary>Whether the current thread has resumed the caller of a response that arrived alone.</summary>
+    internal static bool IsResumedAlone => _isResumedAlone;
 
     /// <summary>Completes a call. Its caller resumes after the connection event, or on another thread.</summary>
     internal void Complete(PendingCall call, in CallReply reply)
@@ -84,9 +90,11 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
         long start = time.GetTimestamp();
         if (batch.Count < CallsMin || start < Volatile.Read(ref _pausedUntil))
         {
+            _isResumedAlone = batch.Count == 1;
             PendingCall? first = batch.Take();
             batch.PassOn();
             first?.ResumeHere();
+            _isResumedAlone = false;
             return;
         }
 

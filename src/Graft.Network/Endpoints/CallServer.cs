@@ -52,6 +52,7 @@ internal sealed class CallServer
             reader.OnBytes = watch.Touch;
             while (error is null && await reader.MoveNextAsync())
             {
+                InlineWork.MarkOwnEvent();
                 using (InlineWork.GatherInEvent())
                 {
                     error = HandleFrame(reader);

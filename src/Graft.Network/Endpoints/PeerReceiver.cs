@@ -137,6 +137,7 @@ internal sealed class PeerReceiver
             return null;
         }
 
+        InlineWork.MarkOwnEvent();
         using (InlineWork.GatherInEvent())
         {
             return HandleBatch(body);

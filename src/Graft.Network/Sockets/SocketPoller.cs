@@ -90,7 +90,8 @@ internal sealed class SocketPoller
         Interlocked.Increment(ref _waiting);
         try
         {
-            new Thread(Run) { IsBackground = true, Name = "graft-net" }.UnsafeStart();
+            // A thread that has read a client's request may also run the request's SQL.
+            new Thread(Run, InlineWork.LargeStackBytes) { IsBackground = true, Name = "graft-net" }.UnsafeStart();
             return true;
         }
         catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
@@ -135,6 +136,11 @@ internal sealed class SocketPoller
     {
         if (Interlocked.Decrement(ref _waiting) > 0 || TryAddThread())
         {
+            if (_isForClients)
+            {
+                InlineWork.MarkOwnEvent();
+            }
+
             using (InlineWork.ServeEvent())
             {
                 stream.OnEvents(events);

@@ -6,7 +6,7 @@ namespace Graft.Network;
 /// </summary>
 internal sealed class AfterEventWork
 {
-    // The work runs application code, which may block. Most poller threads must stay available for heartbeats.
+    // The work runs application code or SQL, which may block. Most poller threads must stay available for heartbeats.
     private const int ThreadsMax = 4;
 
     private static int _threads;
@@ -14,6 +14,9 @@ internal sealed class AfterEventWork
     private readonly ExecutionContext _clean = ExecutionContext.Capture()!;
     private IThreadPoolWorkItem? _next;
     private bool _isRunning;
+
+    /// <inheritdoc cref="InlineWork.IsOwnEvent"/>
+    internal bool IsOwnEvent { get; set; }
 
     internal bool TryAdd(IThreadPoolWorkItem work)
     {
@@ -33,17 +36,25 @@ internal sealed class AfterEventWork
         return true;
     }
 
-    /// <summary>Hands the waiting work item, if any, to the thread pool.</summary>
+    /// <summary>Hands the waiting work item, if any, to another thread.</summary>
     internal void PassOn()
     {
-        if (_next is { } work)
+        if (_next is not { } work)
         {
-            _next = null;
-            Interlocked.Decrement(ref _threads);
-#pragma warning disable RS0030 // Simulated code never runs on a poller thread.
-            ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
-#pragma warning restore RS0030
+            return;
         }
+
+        _next = null;
+        Interlocked.Decrement(ref _threads);
+        if (work is ILongWork longWork)
+        {
+            longWork.PassOn();
+            return;
+        }
+
+#pragma warning disable RS0030 // Simulated code never runs on a poller thread.
+        ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+#pragma warning restore RS0030
     }
 
     internal void Run()
@@ -57,6 +68,8 @@ internal sealed class AfterEventWork
             work.Execute();
             TryLeave();
         }
+
+        IsOwnEvent = false;
     }
 
     /// <summary>Records that the running work item has finished with the application's code.</summary>

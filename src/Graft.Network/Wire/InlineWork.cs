@@ -20,6 +20,9 @@ namespace Graft.Network;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class InlineWork
 {
+    /// <summary>The stack size of the threads that may compile SQL.</summary>
+    internal const int LargeStackBytes = 64 << 20;
+
     [ThreadStatic]
     private static DeferredWork? _gathered;
 
@@ -34,6 +37,12 @@ public static class InlineWork
     /// is waiting for it.
     /// </summary>
     internal static bool IsServing => _gathered is { IsEvent: true };
+
+    /// <summary>
+    /// Whether the current thread is a poller thread whose event only Graft's own code handles, unlike the responses
+    /// that a client receives. Such a thread has a stack of <see cref="LargeStackBytes"/>.
+    /// </summary>
+    internal static bool IsOwnEvent => _afterEvent is { IsOwnEvent: true };
 
     /// <summary>Whether the current thread has deferred work pending.</summary>
     internal static bool IsWaiting => _gathered is { IsEmpty: false };
@@ -96,14 +105,17 @@ public static class InlineWork
     /// </summary>
     internal static void AcceptWorkAfterEvents() => _afterEvent = new AfterEventWork();
 
+    /// <summary>On a poller thread, sets <see cref="IsOwnEvent"/> until <see cref="RunAfterEvent"/> returns.</summary>
+    internal static void MarkOwnEvent() => _afterEvent?.IsOwnEvent = true;
+
     /// <summary>
-    /// Defers work that runs application code until the current thread has finished its connection event.
+    /// Defers work that runs application code or SQL until the current thread has finished its connection event.
     /// </summary>
     /// <returns>False if the thread can't take the work, in which case the caller must schedule the work.</returns>
     internal static bool TryAddAfterEvent(IThreadPoolWorkItem work) => _afterEvent?.TryAdd(work) == true;
 
     /// <summary>
-    /// Hands the work that <see cref="TryAddAfterEvent"/> has deferred to the thread pool. Call this before a step that
+    /// Hands the work that <see cref="TryAddAfterEvent"/> has deferred to another thread. Call this before a step that
     /// may take long.
     /// </summary>
     internal static void PassOnAfterEvent() => _afterEvent?.PassOn();

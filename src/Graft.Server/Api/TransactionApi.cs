@@ -236,10 +236,6 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             TimeLimit = parameters.TimeLimit(),
             TakesWriteLock = parameters.Has("lock"),
             LockTimeout = exchange.Timeout,
-
-            // A thread that serves inline has read an HTTP/1.1 request, so no other request is in progress on that
-            // connection and the thread may be blocked.
-            MayHoldThread = static () => InlineWork.IsServing && !InlineWork.IsWaiting,
         };
         TimeSpan idle = parameters.Duration("idle");
         return idle > TimeSpan.Zero ? options with { IdleMax = idle } : options;

@@ -86,9 +86,4 @@ public sealed record SqlTransactionOptions
     /// account.
     /// </summary>
     internal bool IsCommittedElsewhere { get; init; }
-
-    /// <summary>
-    /// Returns whether a statement may block the calling thread for any length of time. Null means never.
-    /// </summary>
-    internal Func<bool>? MayHoldThread { get; init; }
 }

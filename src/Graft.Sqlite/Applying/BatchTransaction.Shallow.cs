@@ -45,7 +45,7 @@ internal sealed partial class BatchTransaction
         }
         finally
         {
-            session.Hooks.Leave();
+            WriterHooks.Leave();
         }
 
         if (answer is null)

@@ -20,7 +20,7 @@ internal sealed class ShallowCommands(
     /// <summary>
     /// Whether the session's schema information is current and SQLite needs little stack to read the schema.
     /// </summary>
-    internal bool HasShallowSchema =>
+    private bool HasShallowSchema =>
         !schema.IsStale
         && !session.SchemaChanged
         && session.Costs.LongestToken <= ValueBytesMax
@@ -46,12 +46,7 @@ internal sealed class ShallowCommands(
         }
     }
 
-    /// <summary>
-    /// Whether a call of an interactive transaction needs little stack. A call is encoded like a statements command
-    /// without the kind.
-    /// </summary>
-    /// <exception cref="SqlFormatException">The call is malformed.</exception>
-    internal bool IsShallowCall(ReadOnlyMemory<byte> call)
+    private bool IsShallowCall(ReadOnlyMemory<byte> call)
     {
         int bytesMax = ValueBytesMax;
         if (call.Length > bytesMax || !HasShallowSchema)

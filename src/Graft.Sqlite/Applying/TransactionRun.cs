@@ -26,9 +26,6 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     private long? _schemaNumber;
     private bool _mustReload;
 
-    // Whether the last call started on a small-stack thread and encountered long values.
-    private bool _needsHigherLevel;
-
     /// <summary>
     /// Whether the transaction accepts calls and can be committed. False after a rejected call, or after a statement
     /// that rolls back the transaction.
@@ -51,16 +48,7 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     /// <summary>The approximate size of <see cref="Command"/> in bytes.</summary>
     internal long CommandBytes { get; private set; }
 
-    /// <summary>Whether <see cref="WhyNotCommit"/> and <see cref="RollBack"/> need little stack.</summary>
-    internal bool EndsShallow => !_head.ForeignKeysOff && _executor.Shallow.HasShallowSchema;
-
     public void Dispose() => _executor.Dispose();
-
-    /// <summary>
-    /// Whether <see cref="Begin"/> needs little stack, because it neither reloads the schema nor checks foreign keys.
-    /// </summary>
-    internal bool BeginsShallow(in TransactionHead head) =>
-        !_mustReload && _schemaNumber == head.SchemaNumber && !head.ForeignKeysOff;
 
     /// <summary>Begins a transaction.</summary>
     /// <param name="head">The settings for all calls.</param>
@@ -100,12 +88,6 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
     internal ReadOnlyMemory<byte> Call(ReadOnlyMemory<byte> call, ResultChunks? pieces = null)
     {
         Invariant.Check(IsOpen && !call.IsEmpty);
-        if (_needsHigherLevel)
-        {
-            _needsHigherLevel = false;
-            return EndCall(CallEnd.Rises);
-        }
-
         _executor.Calls.UpdateSchema();
         if (_costPrecheck?.WhyNotCall(call, session.Names) is { } reason)
         {
@@ -124,29 +106,6 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
             _executor.Calls.Pieces = null;
         }
     }
-
-    /// <summary>
-    /// Runs a call on the calling thread if it needs little stack (docs/internals/sqlite.md, K5). Otherwise
-    /// <see cref="Call"/> must be invoked next, with the same call.
-    /// </summary>
-    /// <inheritdoc cref="Call" path="/exception"/>
-    internal bool TryCallShallow(ReadOnlyMemory<byte> call, out ReadOnlyMemory<byte> answer)
-    {
-        Invariant.Check(IsOpen && !call.IsEmpty);
-        answer = default;
-        if (_costPrecheck is not null || !_executor.Shallow.IsShallowCall(call))
-        {
-            return false;
-        }
-
-        CallEnd end = BeginCall(new TransactionCall(call));
-        _needsHigherLevel = end == CallEnd.Rises;
-        answer = _needsHigherLevel ? default : EndCall(end);
-        return !_needsHigherLevel;
-    }
-
-    /// <summary>Detaches from the calling thread before that thread does other work.</summary>
-    internal void LeaveThread() => session.Hooks.Leave();
 
     /// <summary>
     /// Checks whether the transaction can be committed, as SQLite does at <c>COMMIT</c>. After a failed check,
@@ -273,20 +232,12 @@ internal sealed class TransactionRun(WriterSession session) : IDisposable
         }
     }
 
-    private ReadOnlyMemory<byte> Run(TransactionCall call) => EndCall(BeginCall(call));
-
-    private CallEnd BeginCall(TransactionCall call)
+    private ReadOnlyMemory<byte> Run(TransactionCall call)
     {
         Invariant.Check(IsOpen);
         CallEnd end = _executor.Calls.RunCall(call);
         _calls.Add(call);
-        return end;
-    }
-
-    private ReadOnlyMemory<byte> EndCall(CallEnd end)
-    {
         int at = _calls.Count - 1;
-        TransactionCall call = _calls[at];
         if (end == CallEnd.Rises)
         {
             call.Level = _executor.Calls.Level;

@@ -1,5 +1,7 @@
 #pragma warning disable RS0030 // This class exists to own a thread; simulations run inline.
 
+using Graft.Network;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -13,8 +15,6 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class SqliteWorker : IDisposable
 {
-    private const int StackBytes = 64 * 1024 * 1024;
-
     private readonly Queue<(Action Work, TaskCompletionSource Done)> _jobs = new();
     private readonly Thread? _thread;
     private readonly TaskCreationOptions _completionOptions;
@@ -41,7 +41,7 @@ internal sealed class SqliteWorker : IDisposable
             return;
         }
 
-        _thread = new Thread(Run, StackBytes) { Name = name, IsBackground = true };
+        _thread = new Thread(Run, InlineWork.LargeStackBytes) { Name = name, IsBackground = true };
         _thread.UnsafeStart();
     }
 
@@ -84,6 +84,19 @@ internal sealed class SqliteWorker : IDisposable
         }
 
         return done.Task;
+    }
+
+    /// <summary>
+    /// Runs a client's SQL. If the current thread has read the client's request and has nothing else to do, the work
+    /// and the caller's continuation run on that thread once it has handled the connection event. Waking the worker,
+    /// and then a thread for the response, takes longer than most statements.
+    /// </summary>
+    /// <remarks>The continuation must not reach application code, and the caller must not block on the task.</remarks>
+    /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
+    internal Task RunForClientAsync(Action work)
+    {
+        ClientJob? job = _thread is not null && InlineWork.IsOwnEvent ? new ClientJob(this, work) : null;
+        return job is not null && InlineWork.TryAddAfterEvent(job) ? job.Task : RunAsync(work);
     }
 
     /// <summary>
@@ -223,6 +236,55 @@ internal sealed class SqliteWorker : IDisposable
                 job.Done.SetException(failure);
             }
 #pragma warning restore CA1031
+        }
+    }
+
+    private sealed class ClientJob(SqliteWorker worker, Action work) : TaskCompletionSource, ILongWork
+    {
+        public bool IsUrgent => false;
+
+        public void Execute()
+        {
+            if (!worker.TryTake())
+            {
+                PassOn();
+                return;
+            }
+
+            Task outcome = Task.CompletedTask;
+            try
+            {
+                using var scope = MemoryScope.Enter(worker.Memory);
+                work();
+            }
+#pragma warning disable CA1031 // Every exception is passed to the awaiting caller.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                outcome = Task.FromException(failure);
+            }
+
+            WriterHooks.Leave();
+            worker.Release(remainder: null);
+            using (InlineWork.GatherAfterEvent())
+            {
+                SetFromTask(outcome);
+            }
+        }
+
+        public void PassOn()
+        {
+            Task queued;
+            try
+            {
+                queued = worker.RunAsync(work);
+            }
+            catch (ObjectDisposedException disposed)
+            {
+                queued = Task.FromException(disposed);
+            }
+
+            _ = queued.ContinueWith(SetFromTask, TaskScheduler.Default);
         }
     }
 }

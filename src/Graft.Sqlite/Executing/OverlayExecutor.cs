@@ -82,7 +82,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         // The calls have been rolled back as after a conflict, so this commits nothing.
         StoreChanges(session, default, at);
         batch.Commit(static _ => { });
-        session.Hooks.Leave();
+        WriterHooks.Leave();
         session.ThrowIfFileFailed();
         DiscardIfRolledBack(command, result);
         _deltas.RowIds.Clear();
@@ -186,7 +186,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
 
         StoreChanges(session, id, at);
         batch.Commit(static _ => { });
-        session.Hooks.Leave();
+        WriterHooks.Leave();
         session.ThrowIfFileFailed();
         InjectFault?.Invoke();
         if (kind == SqlCommandKind.Vacuum)

@@ -218,7 +218,7 @@ internal sealed class QueryService(
                 }
             }
 
-            await reader.Worker.RunAsync(() =>
+            await reader.Worker.RunForClientAsync(() =>
             {
                 using var scope = MemoryScope.Enter(pool.Memory);
                 if (

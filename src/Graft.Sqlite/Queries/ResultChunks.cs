@@ -24,6 +24,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
 
     private readonly Queue<Chunk> _ready = new();
     private readonly AsyncSignal _signal = new();
+    private readonly TaskCompletionSource _firstChunk = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ScratchBytes? _scratch;
     private TimeSpan _waited;
     private long _scratchEnd;
@@ -124,6 +125,13 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     }
 
     /// <summary>
+    /// Waits until the first chunk can be taken. If that is the only chunk, the caller resumes on the thread that
+    /// completes <paramref name="producer"/>.
+    /// </summary>
+    internal Task WaitForFirstAsync(Task producer) =>
+        waits && !producer.IsCompleted ? Task.WhenAny(producer, _firstChunk.Task) : Task.CompletedTask;
+
+    /// <summary>
     /// Takes the next chunk. Returns null after the last one, or if the query failed. Only one consumer is allowed.
     /// </summary>
     /// <exception cref="QueryFailedException">A spilled chunk could not be read from disk.</exception>
@@ -154,6 +162,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     {
         _ready.Enqueue(chunk);
         _signal.Set();
+        _firstChunk.TrySetResult();
     }
 
     private bool TryWrite_NeedsLock(byte[] chunk)

@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -16,6 +18,9 @@ internal sealed class StreamingResult(
 
     /// <summary>Called whenever the consumer asks for a chunk.</summary>
     internal Action? OnTake { get; init; }
+
+    /// <summary>Waits for the first chunk. A short result resumes the caller on the query's thread.</summary>
+    internal Task WaitForFirstAsync() => chunks.WaitForFirstAsync(running);
 
     /// <summary>Takes the next chunk.</summary>
     /// <exception cref="QueryFailedException">The database could not be read.</exception>
@@ -47,6 +52,12 @@ internal sealed class StreamingResult(
         finally
         {
             await DisposeAsync();
+
+            // The query may have ended on a thread that serves clients, where application code must not continue.
+            if (InlineWork.IsOwnEvent)
+            {
+                await Task.Yield();
+            }
         }
     }
 

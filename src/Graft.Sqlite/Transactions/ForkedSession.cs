@@ -51,7 +51,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     internal void MarkBroken() => _isReusable = false;
 
     /// <summary>
-    /// Resets the fork to the latest commit, if the session can be reused. Call on the writer thread.
+    /// Resets the fork to the latest commit, if the session can be reused. Call in a job of the writer.
     /// </summary>
     internal bool TryRenew(ITransactionSource database) => CanRenew && database.TryRenew(fork);
 
@@ -79,28 +79,6 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
         }
 
         return _run ?? throw new InvalidOperationException("No transaction has been started.");
-    }
-
-    /// <summary>
-    /// Runs work on the transaction on the calling thread, unless starting the transaction needs a large stack.
-    /// </summary>
-    /// <param name="work">Returns whether the work is complete.</param>
-    /// <inheritdoc cref="Run" path="/exception"/>
-    internal bool TryRunShallow(Func<TransactionRun, bool> work)
-    {
-        if (_run is null || (_next is { } next && !_run.BeginsShallow(next.Head)))
-        {
-            return false;
-        }
-
-        try
-        {
-            return work(Run());
-        }
-        finally
-        {
-            _run.LeaveThread();
-        }
     }
 
     /// <summary>Interrupts the running statement, if any, which also aborts the transaction. Thread-safe.</summary>

@@ -261,12 +261,7 @@ internal sealed class OpenTransaction(
         );
 
         Task RunAsync(ForkedSession fork) =>
-            manager.Workers.RunAsync(
-                () => result = _running!.Run(call, () => fork.Run().Call(call, chunks)),
-                chunks is null
-                    ? TryHere(fork, run => _running!.Run(call, () => run.TryCallShallow(call, out result)))
-                    : null
-            );
+            manager.Workers.RunAsync(() => result = _running!.Run(call, () => fork.Run().Call(call, chunks)));
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
@@ -287,11 +282,7 @@ internal sealed class OpenTransaction(
                 {
                     // The check of the last call included the commit.
                     forked = await RunOnCurrentDataAsync(
-                        fork =>
-                            manager.Workers.RunAsync(
-                                () => Prepare(fork.Run()),
-                                TryHere(fork, run => run.EndsShallow && Prepare(run))
-                            ),
+                        fork => manager.Workers.RunAsync(() => Prepare(fork.Run())),
                         _ => Task.FromResult(reason is null)
                     );
                 }
@@ -306,7 +297,7 @@ internal sealed class OpenTransaction(
 
                 return reason is null ? command : throw TransactionRefusedException.Of(reason);
 
-                bool Prepare(TransactionRun run)
+                void Prepare(TransactionRun run)
                 {
                     reason = run.WhyNotCommit();
                     if (reason is null)
@@ -314,8 +305,6 @@ internal sealed class OpenTransaction(
                         command = run.HasWritten ? run.Command() : run.LocalResult();
                         _forked!.RollBack();
                     }
-
-                    return true;
                 }
             },
             cancellation
@@ -489,11 +478,6 @@ internal sealed class OpenTransaction(
             return Interlocked.Exchange(ref _forked, null);
         }
     }
-
-    // Returns a function that tries the work on the caller's thread, if the options allow that. Handing off to another
-    // thread and back takes longer than most statements.
-    private Func<bool>? TryHere(ForkedSession forked, Func<TransactionRun, bool> work) =>
-        Options.MayHoldThread?.Invoke() == true ? () => forked.TryRunShallow(work) : null;
 
     private async ValueTask<T> SerializeAsync<T>(Func<ForkedSession, ValueTask<T>> work, CancellationToken cancellation)
     {

@@ -68,6 +68,7 @@ internal sealed class PagedResults(Func<ulong> newId, TimeProvider time)
             AnswerPart first;
             await using (cancellation.UnsafeRegister(static state => ((StreamingResult)state!).Abandon(), running))
             {
+                await running.WaitForFirstAsync();
                 first = await result.PartAsync(0);
             }
 

@@ -6,9 +6,10 @@ namespace Graft.Sqlite;
 /// <summary>One transaction's use of the write lock, from the wait to the release.</summary>
 /// <param name="writeLock">The lock.</param>
 /// <param name="limit">The cluster's <c>write-lock</c> setting.</param>
+/// <param name="isServed">The value of <see cref="LockRequest.IsServed"/>.</param>
 /// <param name="time">The clock.</param>
 #pragma warning disable CA1001 // _released has no timer or wait handle, and so needs no disposal.
-internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, TimeProvider time)
+internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool isServed, TimeProvider time)
 #pragma warning restore CA1001
 {
     private const long Busy = long.MinValue;
@@ -52,7 +53,7 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, Time
         );
         try
         {
-            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, MeasureIdle, any.Token));
+            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, MeasureIdle, isServed, any.Token));
         }
         catch (OperationCanceledException)
         {

@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 /// Manages the interactive transactions that are open on this node. Each runs on a fork of the database, and is rolled
 /// back on expiry. Thread-safe.
 /// </summary>
-/// <param name="database">Returns the current database. Called on the writer thread.</param>
+/// <param name="database">Returns the current database. Called in a job of the writer.</param>
 /// <param name="writer">The writer thread.</param>
 /// <param name="accounts">The accounts and their permissions.</param>
 /// <param name="newScratch">Creates spill storage for large results, or returns null if none is available.</param>
@@ -131,12 +131,14 @@ internal sealed class TransactionManager(
                 }
             }
 
-            TransactionHead head = default;
             transaction.Account = AccountOf(options);
             StatementRights? rights = options.User is { } user
                 ? new BytecodePermissionCheck(transaction.Account, user, isQuery: false)
                 : null;
-            await writer.RunAsync(() => head = CreateHead(transaction, seed, Fork(ref forked)));
+            TransactionHead head = await writer.RunShortAsync(
+                self => self.CreateHead(transaction, seed, self.Fork(ref forked)),
+                this
+            );
             transaction.Begin(forked!, head, rights);
             return transaction;
         }
@@ -170,8 +172,8 @@ internal sealed class TransactionManager(
         (TransactionHead head, StatementRights? rights) = old.Settings;
         await TakeBackAsync(old);
         ForkedSession? forked = null;
-        await writer.RunAsync(() => head = head with { SchemaNumber = Fork(ref forked).SchemaNumber });
-        forked!.Begin(head, rights);
+        long schema = await writer.RunShortAsync(self => self.Fork(ref forked).SchemaNumber, this);
+        forked!.Begin(head with { SchemaNumber = schema }, rights);
         return forked;
     }
 
@@ -338,7 +340,10 @@ internal sealed class TransactionManager(
             RequireRoom_NeedsLock(options, isQueued: limit > TimeSpan.Zero);
             var transaction = new OpenTransaction(this, NextRandom(), options, time)
             {
-                WriteLock = limit > TimeSpan.Zero ? new TransactionLock(WriteLock!, limit, time) : null,
+                WriteLock =
+                    limit > TimeSpan.Zero
+                        ? new TransactionLock(WriteLock!, limit, options.IsCommittedElsewhere, time)
+                        : null,
                 IsQueued = limit > TimeSpan.Zero,
             };
             _open.Add(transaction.Id, transaction);
@@ -381,7 +386,7 @@ internal sealed class TransactionManager(
     private Account? AccountOf(SqlTransactionOptions options) =>
         options.User is { } user ? accounts.Current.Accounts.GetValueOrDefault(user) : null;
 
-    // Runs on the writer thread.
+    // Runs as a job of the writer, on any thread.
     private ITransactionSource Fork(ref ForkedSession? forked)
     {
         ITransactionSource open = database();
@@ -416,7 +421,7 @@ internal sealed class TransactionManager(
         return open;
     }
 
-    // Runs on the writer thread.
+    // Runs as a job of the writer, on any thread.
     private TransactionHead CreateHead(OpenTransaction transaction, ulong seed, ITransactionSource open)
     {
         // This node's clock may lag the log's time, so use the later of the two. But if the clock was adjusted since

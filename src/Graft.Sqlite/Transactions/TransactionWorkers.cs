@@ -32,13 +32,8 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     internal SqliteMemory? Memory { get; init; }
 
     /// <summary>Runs work on the least busy thread.</summary>
-    /// <param name="work">The work.</param>
-    /// <param name="tryHere">
-    /// If a worker is free, this function is tried first on the caller's thread. Returns whether the work was
-    /// completed.
-    /// </param>
     /// <exception cref="ObjectDisposedException">The workers have been disposed.</exception>
-    internal async Task RunAsync(Action work, Func<bool>? tryHere = null)
+    internal async Task RunAsync(Action work)
     {
         WorkerSlot chosen;
         lock (_gate)
@@ -58,11 +53,7 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
 
         try
         {
-            await (
-                tryHere is null
-                    ? chosen.Worker.RunAsync(Work)
-                    : chosen.Worker.RunAsync(() => WithinShare(tryHere), Work)
-            );
+            await chosen.Worker.RunForClientAsync(() => WithinShare(work));
         }
         finally
         {
@@ -71,22 +62,15 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
                 chosen.Jobs--;
             }
         }
-
-        void Work() =>
-            WithinShare(() =>
-            {
-                work();
-                return true;
-            });
     }
 
-    private bool WithinShare(Func<bool> work)
+    private void WithinShare(Action work)
     {
         TemporaryBudget.Current = _temporary;
         using var scope = MemoryScope.Enter(Memory);
         try
         {
-            return work();
+            work();
         }
         catch (Exception exception)
             when (exception is OutOfMemoryException || (exception is SqliteException && scope is { WasRefused: true }))

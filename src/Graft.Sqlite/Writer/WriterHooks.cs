@@ -165,8 +165,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// </summary>
     internal void Enter() => _running = this;
 
-    /// <summary>Unbinds this connection from the thread.</summary>
-    internal void Leave() => _running = null;
+    /// <summary>Unbinds the current connection from the thread.</summary>
+    internal static void Leave() => _running = null;
 
     /// <summary>
     /// Makes <c>changes()</c> return the previous statement's count, although a virtual table's inner statements have

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -71,7 +72,12 @@ internal sealed partial class Applier
                 : _machine is ILockingStateMachine locking
                     ? await locking.QueryAsync(query, read.Deadline, read.Cancellation)
                 : await _machine.QueryAsync(query, read.Cancellation);
-            read.TryComplete(applied, result);
+
+            // This thread sends the response, unless the next reads' responses can share the write.
+            using (read.IsServed && _queue.Reads == 0 ? InlineWork.Gather() : default)
+            {
+                read.TryComplete(applied, result);
+            }
         }
         catch (OperationCanceledException canceled)
         {

@@ -18,12 +18,14 @@ internal interface IWriteLock
     /// <param name="token">The token that the transaction's commit command will carry.</param>
     /// <param name="limit">How long an idle holder may keep others waiting.</param>
     /// <param name="idle">Returns how long the transaction has been waiting for its client. Thread-safe.</param>
+    /// <param name="isServed">The value of <see cref="LockRequest.IsServed"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="GraftException">The group has no leader, or this node can't follow the log.</exception>
     Task<LockRequest> AcquireAsync(
         ulong token,
         TimeSpan limit,
         Func<TimeSpan> idle,
+        bool isServed,
         CancellationToken cancellationToken
     );
 

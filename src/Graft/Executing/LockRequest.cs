@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -13,6 +14,7 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
 {
     private readonly TaskCompletionSource _granted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly AsyncSignal _changed = new() { Work = LoopWork.Short };
     private readonly Lock _gate = new();
     private volatile WriteLockState _state;
 
@@ -34,6 +36,11 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
 
     /// <summary>The node that has the other instance; null for a transaction on the leader.</summary>
     internal NodeId? Peer { get; init; }
+
+    /// <summary>
+    /// Whether the transaction belongs to a remote client, so that only Graft's own short code awaits the request.
+    /// </summary>
+    internal bool IsServed { get; init; }
 
     /// <summary>The state. Thread-safe.</summary>
     internal WriteLockState State => _state;
@@ -74,17 +81,33 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
     /// <summary>Returns whether a command is this transaction's commit, or a part of it.</summary>
     internal bool Owns(LockUse use) => (use.Token != 0 && use.Token == token) || (Upload != 0 && use.Upload == Upload);
 
+    /// <summary>
+    /// Waits for <see cref="Granted"/> or <see cref="Applied"/>. Only the transaction may call this method. A served
+    /// transaction resumes on the thread that ran the group's turn, because all other writers wait for it.
+    /// </summary>
+    internal async Task WaitAsync(Task step)
+    {
+        while (IsServed && !step.IsCompleted)
+        {
+            await _changed.WaitAsync();
+        }
+
+        await step;
+    }
+
     internal void Grant(Term term, Instant now)
     {
         (Term, GrantedAt) = (term, now);
         TrySet(WriteLockState.Held);
         _granted.TrySetResult();
+        _changed.Set();
     }
 
     internal void SetApplied(LogIndex index)
     {
         Index = index;
         _applied.TrySetResult();
+        _changed.Set();
     }
 
     /// <summary>Ends the request. Thread-safe.</summary>
@@ -94,6 +117,7 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
         bool isSet = TrySet(state);
         _granted.TrySetResult();
         _applied.TrySetResult();
+        _changed.Set();
         return isSet;
     }
 

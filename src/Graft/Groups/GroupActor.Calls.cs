@@ -195,8 +195,20 @@ internal sealed partial class GroupActor
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
         Func<CancellationToken, ValueTask>? ask = null,
-        bool isConfirmationOnly = false
-    ) => _reads.ReadAsync(consistency, query, timeout, cancellation, visit, answerTime, ask, isConfirmationOnly);
+        bool isConfirmationOnly = false,
+        bool isServed = false
+    ) =>
+        _reads.ReadAsync(
+            consistency,
+            query,
+            timeout,
+            cancellation,
+            visit,
+            answerTime,
+            ask,
+            isConfirmationOnly,
+            isServed
+        );
 
     /// <summary>Reads committed entries, up to the requested count or as many as fit.</summary>
     internal Task<LogPage> ReadLogAsync(LogIndex first, int count)

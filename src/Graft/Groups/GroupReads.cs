@@ -79,7 +79,8 @@ internal sealed class GroupReads
         Action<IStateMachine>? visit = null,
         TimeSpan answerTime = default,
         Func<CancellationToken, ValueTask>? ask = null,
-        bool isConfirmationOnly = false
+        bool isConfirmationOnly = false,
+        bool isServed = false
     )
     {
         cancellation.ThrowIfCancellationRequested();
@@ -100,6 +101,7 @@ internal sealed class GroupReads
             QueryTimeout = answerTime,
             Ask = ask,
             IsConfirmationOnly = isConfirmationOnly,
+            IsServed = isServed,
         };
         _meters.Begin(read);
         ValueTask<QueryResult> task = read.Task;

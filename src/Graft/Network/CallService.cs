@@ -261,7 +261,7 @@ internal sealed class CallService(
                     ? await router.TryReadAsync(group.Id, admitted, call.Consistency, request.Remaining, cancellation)
                     : null;
             QueryResult result = routed
-                ?? await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation);
+                ?? await group.ReadAsync(call.Consistency, query, request.Remaining, cancellation, isServed: true);
             return result.Answer.Length <= ResultBytesMax
                 ? Done(ReadReply.Encode(result)) with
                 {

@@ -12,6 +12,9 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     /// </summary>
     internal static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(5);
 
+    // Copying a longer result into a response would delay the next entries.
+    private const int InlineResultBytesMax = 64 << 10;
+
     private ManualResetValueTaskSourceCore<QueryResult> _source = new() { RunContinuationsAsynchronously = true };
     private CancellationTokenRegistration _registration;
     private object? _query;
@@ -56,6 +59,11 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
 
     /// <summary>Whether the read ends when a quorum has confirmed it, without involving the state machine.</summary>
     internal bool IsConfirmationOnly { get; init; }
+
+    /// <summary>
+    /// Whether the caller's continuation is Graft's own short code, which may run on the thread that has the result.
+    /// </summary>
+    internal bool IsServed { get; init; }
 
     internal Instant Deadline { get; private set; }
 
@@ -109,6 +117,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         }
 
         Meters?.End(this, null);
+        _source.RunContinuationsAsynchronously = !IsServed || result.Length > InlineResultBytesMax;
         _source.SetResult(new QueryResult(applied, Level, result));
         return true;
     }

@@ -19,6 +19,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         ulong token,
         TimeSpan limit,
         Func<TimeSpan> idle,
+        bool isServed,
         CancellationToken cancellationToken
     )
     {
@@ -27,7 +28,11 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         {
             CancellationToken leaderChanged = group.Reign;
             GroupView view = group.View;
-            var request = new LockRequest(token, limit, idle) { Peer = view.Role == Role.Leader ? null : view.Leader };
+            var request = new LockRequest(token, limit, idle)
+            {
+                Peer = view.Role == Role.Leader ? null : view.Leader,
+                IsServed = isServed,
+            };
             try
             {
                 await (
@@ -68,7 +73,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
 
     public async Task<bool> CatchUpAsync(LockRequest holder)
     {
-        await holder.Applied;
+        await holder.WaitAsync(holder.Applied);
         holder.IsBehind = false;
         if (await TryPublishAsync(holder, CancellationToken.None))
         {
@@ -99,7 +104,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
         own.Request(request);
         await using (cancellationToken.UnsafeRegister(_ => own.Release(request), null))
         {
-            await request.Granted;
+            await request.WaitAsync(request.Granted);
         }
     }
 
@@ -146,7 +151,14 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
             LogIndex before = group.View.Applied;
             try
             {
-                await group.ReadAsync(level, query: null, timeout, cancellationToken, ask: static _ => default);
+                await group.ReadAsync(
+                    level,
+                    query: null,
+                    timeout,
+                    cancellationToken,
+                    ask: static _ => default,
+                    isServed: request.IsServed
+                );
                 return request.State == WriteLockState.Held;
             }
             catch (GraftException)

@@ -1,38 +1,55 @@
+using Graft.Network;
+
 namespace Graft.Sqlite.Tests;
 
 /// <summary>
-/// A call in an interactive transaction gives the same result on the caller's thread as on a worker thread.
+/// A client's SQL gives the same result on the thread that read the request as on a worker thread.
 /// </summary>
 public sealed class HeldThreadTests
 {
     private const string Read = "SELECT length(a) FROM t ORDER BY rowid";
     private const string Grow = "UPDATE t SET a = replace(a, 'a', ?)";
 
-    private static readonly SqlTransactionOptions Holding = new() { MayHoldThread = static () => true };
-
     [Fact]
-    public async Task A_compiled_statement_and_the_commit_wait_for_no_other_thread()
+    public async Task A_statement_and_the_commit_wait_for_no_other_thread()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
-            Holding,
-            TestContext.Current.CancellationToken
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        SqlRequest grow = TestDatabase.Request(Grow, [SqlValue.FromText("b")]);
+
+        Served<ReadOnlyMemory<byte>> call = await ServeAsync(() =>
+            transaction.CallAsync(grow, 1000, CancellationToken.None)
         );
-        await CallAsync(transaction, Grow, "b");
+        Served<byte[]?> commit = await ServeAsync(() => transaction.PrepareAsync(CancellationToken.None));
 
-        // The thread that compiled the statement may not have returned to its queue yet.
-        bool wasAnsweredAtOnce = false;
-        for (int attempt = 0; attempt < 10_000 && !wasAnsweredAtOnce; attempt++)
+        Assert.True(call.WasInline && commit.WasInline);
+        Assert.NotNull(commit.Result);
+    }
+
+    [Fact]
+    public async Task A_query_waits_for_no_other_thread()
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        Served<SqlAnswer> query = await ServeAsync(() => QueryAsync(database));
+
+        Assert.Equal((true, "1"), (query.WasInline, TestDatabase.Text(query.Result)));
+    }
+
+    [Fact]
+    public async Task A_worker_runs_the_query_of_a_thread_that_has_other_work()
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        Served<SqlAnswer> query = await ServeAsync(() =>
         {
-            Task<string> again = CallAsync(transaction, Grow, "b");
-            wasAnsweredAtOnce = again.IsCompleted;
-            await again;
-        }
+            Task<SqlAnswer> running = QueryAsync(database).AsTask();
+            InlineWork.PassOnAfterEvent();
+            Poll.Until(() => running.IsCompleted);
+            return new ValueTask<SqlAnswer>(running);
+        });
 
-        ValueTask<byte[]?> command = transaction.PrepareAsync(CancellationToken.None);
-
-        Assert.True(wasAnsweredAtOnce && command.IsCompleted);
-        Assert.NotNull(await command);
+        Assert.Equal("1", TestDatabase.Text(query.Result));
     }
 
     [Fact]
@@ -40,7 +57,7 @@ public sealed class HeldThreadTests
     {
         await using TestDatabase database = await OpenAsync();
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
-            Holding,
+            new SqlTransactionOptions(),
             TestContext.Current.CancellationToken
         );
 
@@ -62,7 +79,7 @@ public sealed class HeldThreadTests
     {
         await using TestDatabase database = await OpenAsync();
         OpenTransaction first = await database.Machine.Transactions.BeginAsync(
-            Holding,
+            new SqlTransactionOptions(),
             TestContext.Current.CancellationToken
         );
         string before = await CallAsync(first, "SELECT * FROM t");
@@ -70,7 +87,7 @@ public sealed class HeldThreadTests
         await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b DEFAULT 7");
 
         OpenTransaction second = await database.Machine.Transactions.BeginAsync(
-            Holding,
+            new SqlTransactionOptions(),
             TestContext.Current.CancellationToken
         );
         string after = await CallAsync(second, "SELECT * FROM t");
@@ -86,10 +103,41 @@ public sealed class HeldThreadTests
         return database;
     }
 
+    private static ValueTask<SqlAnswer> QueryAsync(TestDatabase database) =>
+        database.Machine.QueryLocalAsync(
+            SqlQueryCodec.ForReader(new SqlQuery([new SqlStatement(Read)])),
+            CancellationToken.None
+        );
+
+    // Makes a call in a connection event, as a thread of the client poller does.
+    private static async Task<Served<T>> ServeAsync<T>(Func<ValueTask<T>> call)
+    {
+        var served = new TaskCompletionSource<(Task<T>, bool)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(Serve, InlineWork.LargeStackBytes).Start();
+        (Task<T> task, bool wasInline) = await served.Task;
+        return new Served<T>(await task, wasInline);
+
+        void Serve()
+        {
+            InlineWork.AcceptWorkAfterEvents();
+            InlineWork.MarkOwnEvent();
+            Task<T> running;
+            using (InlineWork.ServeEvent())
+            {
+                running = call().AsTask();
+            }
+
+            InlineWork.RunAfterEvent();
+            served.SetResult((running, running.IsCompleted));
+        }
+    }
+
     private static async Task<string> CallAsync(OpenTransaction transaction, string sql, params string[] values)
     {
         SqlRequest request = TestDatabase.Request(sql, [.. values.Select(SqlValue.FromText)]);
-        SqlAnswer answer = SqlWire.DecodeAnswer(await transaction.CallAsync(request, 1000, CancellationToken.None));
+        SqlAnswer answer = SqlWire.DecodeAnswer(
+            (await ServeAsync(() => transaction.CallAsync(request, 1000, CancellationToken.None))).Result
+        );
         Assert.Null(answer.FirstFailure);
         return TestDatabase.Text(answer);
     }
@@ -101,4 +149,6 @@ public sealed class HeldThreadTests
         await database.CommitAsync();
         Assert.Null(SqlWire.DecodeAnswer(answers[0]).FirstFailure);
     }
+
+    private readonly record struct Served<T>(T Result, bool WasInline);
 }
