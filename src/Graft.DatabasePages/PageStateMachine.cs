@@ -24,6 +24,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     : IRepairableStateMachine,
         IDigest,
         IMachineStop,
+        ISetupGate,
         IAsyncDisposable
 {
     // Keeps the replica from being exchanged and destroyed while a reader captures it.
@@ -215,6 +216,11 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
         !isDiskFull || PageCommand.FreesSpace(command.Span) || TreeBatchReader.FreesSpace(command);
+
+    // A new cluster switches before its first run, which may be before the other nodes have joined.
+    bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);
+
+    ReadOnlyMemory<byte> ICommandGate.Admit(ReadOnlyMemory<byte> command) => command;
 
     /// <summary>Returns the list of databases, or the pages of the named one.</summary>
     /// <inheritdoc/>

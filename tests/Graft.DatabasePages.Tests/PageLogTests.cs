@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 using Graft.Tests;
 
 namespace Graft.DatabasePages.Tests;
@@ -236,6 +237,26 @@ public sealed class PageLogTests
                     await log("a").BeginRunAsync(CancellationToken.None)
                 );
                 Assert.Equal(RejectReason.NotLeader, refused.Reason);
+            }
+        );
+
+    [Fact]
+    public void A_cluster_that_is_still_forming_accepts_the_switch_but_no_run() =>
+        Play(
+            static async (world, log, _) =>
+            {
+                FormationGate.Expect(world.Disks["a"] = new MemoryDisk(), voters: 3);
+                world.Configure = static (_, options) => options.ForceNew = false;
+                GraftGroup group = (await world.StartAsync("a")).Group();
+                CancellationToken leading = await group.LeadAsync(CancellationToken.None);
+
+                (PageOutcome outcome, string reason) = await log("a").SwitchAsync(leading);
+                RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(async () =>
+                    await new GroupPageWriter(group).WriteAsync(PageCommand.BeginRun, leading)
+                );
+
+                Assert.True(outcome == PageOutcome.Done, reason);
+                Assert.Equal(RejectReason.NoQuorum, rejected.Reason);
             }
         );
 
