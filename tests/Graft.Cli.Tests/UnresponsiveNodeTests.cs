@@ -21,6 +21,23 @@ public sealed class UnresponsiveNodeTests
             Assert.Matches("^[bc]:4001$", (string?)JsonNode.Parse(shown.Out)!["address"]);
         });
 
+    [Fact]
+    public void A_backup_does_not_assume_that_a_slow_node_has_a_sql_database() =>
+        MemoryCluster.Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            cluster.Network.Cut("a", SimulatedCommands.Host);
+            TestTerminal backup = cluster.NewTerminal();
+
+            // With --database, the command reports the kind of cluster and writes no file.
+            Task<int> running = backup.RunAsync("backup", "x", "--database", "x", "--timeout", "30s", "-c", "a:4001");
+            await cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
+            cluster.Network.Heal("a", SimulatedCommands.Host);
+
+            Assert.Equal(2, await running);
+            Assert.Contains("this cluster has no SQL database", backup.Talk, StringComparison.Ordinal);
+        });
+
     [Theory]
     [InlineData(true, "ann: No such database")]
     [InlineData(false, "a:4001: No such database")]

@@ -60,7 +60,7 @@ internal static class BackupVerb
                     );
             }
 
-            if (await StateBackup.IsSupportedAsync(run, cancellation))
+            if (await StateBackup.IsSupportedAsync(run, connection, cancellation))
             {
                 return run.Typed.GetValue(database) is null
                     ? await StateBackup.RunAsync(

@@ -14,30 +14,34 @@ internal static class StateBackup
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromHours(1);
 
     /// <summary>Whether the first node that responds serves such backups.</summary>
-    /// <returns>False after any error too, which the database backup then diagnoses and reports.</returns>
-    internal static async Task<bool> IsSupportedAsync(Invocation run, CancellationToken cancellation)
+    /// <exception cref="FailureException">No node responded, or access was denied.</exception>
+    internal static async Task<bool> IsSupportedAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
     {
-        foreach (NodeAddress node in run.Seeds.Addresses)
+        if (await ProbeAsync(run, ProbeTimeout, cancellation) is { } isSupported)
         {
-            try
-            {
-                await using CallConnection connection = await OpenAsync(run, node, cluster: default, cancellation);
-                CallReply reply = await connection.CallAsync(
-                    CallMethod.ProbeBackup,
-                    GraftNode.DefaultGroup,
-                    default,
-                    ProbeTimeout,
-                    cancellation
-                );
-                return reply.Status == ReplyStatus.Done;
-            }
-            catch (Exception failed) when (failed is IOException or OperationCanceledException)
-            {
-                // Try the next node.
-            }
+            return isSupported;
         }
 
-        return false;
+        // Wait for a node with a call that every state machine serves, and whose failure is diagnosed.
+        await connection.CallAsync(
+            CallKind.Read,
+            static async (client, cancel) => await client.DescribeAsync(default, cancel),
+            cancellation
+        );
+        return await ProbeAsync(run, run.Timeout, cancellation)
+            ?? throw new FailureException(
+                cancellation.IsCancellationRequested
+                    ? new Failure(FailureCode.Interrupted, "interrupted; nothing was written")
+                    : new Failure(FailureCode.Unreachable, "no node responded to the backup request in time")
+                    {
+                        Facts = [$"tried {run.Seeds}", "retry the backup, or increase --timeout"],
+                        IsRetryable = true,
+                    }
+            );
     }
 
     /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
@@ -120,6 +124,37 @@ internal static class StateBackup
         }
 
         json.WriteEndArray();
+    }
+
+    // Returns null if no node responds.
+    private static async Task<bool?> ProbeAsync(Invocation run, TimeSpan timeout, CancellationToken cancellation)
+    {
+        foreach (NodeAddress node in run.Seeds.Addresses)
+        {
+            try
+            {
+                await using CallConnection connection = await OpenAsync(run, node, cluster: default, cancellation);
+                CallReply reply = await connection.CallAsync(
+                    CallMethod.ProbeBackup,
+                    GraftNode.DefaultGroup,
+                    default,
+                    timeout,
+                    cancellation
+                );
+
+                // A status of the transport, such as Overloaded, doesn't show what the node serves.
+                if (reply.Status < CallStatus.FirstReserved)
+                {
+                    return reply.Status == ReplyStatus.Done;
+                }
+            }
+            catch (Exception failed) when (failed is IOException or OperationCanceledException)
+            {
+                // Try the next node.
+            }
+        }
+
+        return null;
     }
 
     private static string Render(Invocation run, string path, NodeAddress node, BackupInfo backup, string hash) =>
