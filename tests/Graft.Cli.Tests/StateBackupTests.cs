@@ -127,6 +127,18 @@ public sealed class StateBackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_that_cannot_be_opened_is_reported_as_unreadable()
+    {
+        await File.WriteAllTextAsync(BackupFile, "GRAFTBAK and no more", Cancellation);
+
+        // File modes don't apply to root, but a lock does.
+        await using var locked = new FileStream(BackupFile, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+        TestTerminal failed = await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
+
+        Assert.Contains("can't read", failed.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_corrupt_backup_is_not_restored()
     {
         await File.WriteAllTextAsync(BackupFile, "GRAFTBAK and no more", Cancellation);

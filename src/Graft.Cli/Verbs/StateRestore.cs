@@ -8,6 +8,7 @@ namespace Graft.Cli;
 internal static class StateRestore
 {
     /// <summary>Whether a path is a file that starts like such a backup.</summary>
+    /// <exception cref="FailureException">The file exists, but can't be opened.</exception>
     internal static bool IsBackup(string path)
     {
         try
@@ -23,7 +24,7 @@ internal static class StateRestore
                 return false;
             }
 
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = Open(path);
             file.ReadExactly(magic);
             return magic.SequenceEqual(BackupFormat.Magic);
         }
@@ -84,6 +85,19 @@ internal static class StateRestore
                     Facts = [failed.Message.TrimEnd('.'), .. advice],
                 }
             );
+        }
+    }
+
+    private static FileStream Open(string path)
+    {
+        try
+        {
+            // The file may be a database that an application has open for writing.
+            return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            throw Refused($"can't read '{path}'", failed.Message.TrimEnd('.'));
         }
     }
 
