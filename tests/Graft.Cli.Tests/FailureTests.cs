@@ -112,6 +112,17 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public void A_write_to_a_forming_cluster_is_not_reported_as_a_missing_leader()
+    {
+        var thrown = new RejectedException(RejectReason.NoQuorum, $"n1: {StableText.Forming}.");
+
+        Failure failure = Map(thrown, CallKind.Write, LedByFirst(1, 2, 3));
+
+        Assert.Equal((FailureCode.NoQuorum, "the cluster is still forming"), (failure.Code, failure.Message));
+        Assert.Equal("ann: The cluster is new", Assert.Single(failure.Facts));
+    }
+
+    [Fact]
     public void The_advice_for_an_unreachable_cluster_depends_on_the_connection_errors()
     {
         Failure failure = Map(new ReadFailedException(RejectReason.TimedOut, "Timed out."), CallKind.Read, null);

@@ -22,6 +22,7 @@ public sealed class FormingStatusTests
             Task<GraftNode>[] starts = [.. names.Select(name => world.StartAsync(name))];
 
             string alone = await ReadStatusAsync(world, checkCode: 8);
+            TestTerminal json = await world.NewTerminal().ExpectAsync(0, "status", "--json", "-c", "a:4001");
             world.Around = static (_, machine) => machine;
             await world.StartAsync("b");
             await starts[0];
@@ -32,6 +33,7 @@ public sealed class FormingStatusTests
             string shrunk = await ReadStatusAsync(world, checkCode: 0);
 
             Assert.Contains("accepts no writes until 2 nodes are voters", alone, StringComparison.Ordinal);
+            Assert.Contains("because the cluster is still forming", json.Out, StringComparison.Ordinal);
             Assert.Contains("only 2 of the 3 nodes", two, StringComparison.Ordinal);
             Assert.DoesNotContain("of the 3 nodes", all + shrunk, StringComparison.Ordinal);
         });

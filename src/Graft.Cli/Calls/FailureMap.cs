@@ -93,6 +93,14 @@ internal static class FailureMap
                     Outcome = unchanged,
                     Hints = ["graft help security"],
                 };
+            case RejectedException early when NodeErrorText.IsForming(early):
+                return new Failure(FailureCode.NoQuorum, "the cluster is still forming")
+                {
+                    Facts = [seen is null ? Detail(early) : NodeNames.In(Detail(early), seen)],
+                    Outcome = unchanged,
+                    IsRetryable = true,
+                    Hints = [status],
+                };
             case RejectedException rejected when IsLeaderless(rejected.Reason):
                 return Leaderless(Detail(rejected), unchanged, seeds, seen, kind);
             case OverloadedException busy:

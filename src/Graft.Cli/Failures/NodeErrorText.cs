@@ -26,6 +26,11 @@ internal static class NodeErrorText
         failure.Reason == RejectReason.Malformed
         && failure.Text.Contains(StableText.UnknownMethod, StringComparison.Ordinal);
 
+    /// <summary>Whether a new cluster is waiting for more voters. An outage has the same reason.</summary>
+    internal static bool IsForming(RejectedException rejected) =>
+        rejected.Reason == RejectReason.NoQuorum
+        && rejected.Message.Contains(StableText.Forming, StringComparison.Ordinal);
+
     /// <summary>Whether a read names none of the databases of a <c>graft run</c> application, or several.</summary>
     internal static bool NeedsDatabaseName(RejectedException rejected) =>
         rejected.Reason == RejectReason.Malformed

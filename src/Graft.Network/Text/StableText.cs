@@ -11,4 +11,7 @@ internal static class StableText
 
     /// <summary>Ends the error for a method that the node doesn't implement.</summary>
     internal const string UnknownMethod = "may be older than its caller";
+
+    /// <summary>Starts the error for a write to a new cluster that too few voters have joined.</summary>
+    internal const string Forming = "The cluster is new";
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -73,7 +74,7 @@ internal sealed class FormationGate
     internal bool CanFormWithout(int nodes) => _expected - nodes >= VotersMin;
 
     internal string Explain(GroupId group) =>
-        $"The cluster is new, and {group} accepts no writes until {VotersMin} of the {_expected} expected nodes are "
+        $"{StableText.Forming}, and {group} accepts no writes until {VotersMin} of the {_expected} expected nodes are "
         + "voters. Start the other nodes, or check their logs.";
 
     /// <summary>Removes the requirement permanently, so that an operator can shrink the cluster later.</summary>

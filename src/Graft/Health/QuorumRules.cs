@@ -114,7 +114,9 @@ internal static class QuorumRules
             )
         )
         {
-            return Unwritable.Failing("writes fail, because too few voters can store or execute them");
+            return capacity.FindDisabling(FormationRules.Forming) is { } forming
+                ? Unwritable.Failing("writes fail, because the cluster is still forming", forming.Remedy)
+                : Unwritable.Failing("writes fail, because too few voters can store or execute them");
         }
 
         return count.Voters < 3

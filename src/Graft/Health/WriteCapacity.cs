@@ -48,6 +48,9 @@ internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> disablin
     /// <summary>Returns whether the group's current leader can complete writes.</summary>
     internal bool HasFitLeader(GroupFacts group) => group.View is { } view && !IsDisabled(view.Leader);
 
+    /// <summary>Returns a condition of this kind that disables a member, or null.</summary>
+    internal Condition? FindDisabling(ConditionKind kind) => disabling.Find(condition => condition.Kind == kind);
+
     /// <summary>Returns whether a quorum depends on a voter that hasn't caught up.</summary>
     internal bool WaitsForLaggingVoter(GroupFacts group) =>
         group is { View: { } view, Lagging.Count: > 0 } && CountSpares(view, member => IsCurrent(group, member)) < 0;
