@@ -11,7 +11,7 @@ internal static class ArchiveSnapshot
     {
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "Stop reporting the older restore points that the archive has lost",
+            Description = "Stop reporting lost restore points and a removed archive key",
         };
         return verbs.With(
             new GraftVerb("snapshot", "Upload a base snapshot to the cluster's archive now")

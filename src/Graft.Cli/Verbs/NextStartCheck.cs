@@ -121,6 +121,15 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
             vitals = CredentialFileRules.SecretTrust.Set(vitals, SecretFile.TrustOf(secrets).ToString());
         }
 
+        if (
+            started.Server.ArchiveSettings is { KeyFile: not null, Url: var url }
+            && next.ArchiveSettings is { KeyFile: null } archive
+            && archive.Url == url
+        )
+        {
+            vitals = ArchiveEncryptionRules.EndsAtRestart.Set(vitals, 1);
+        }
+
         string host = (next.Advertised ?? next.Listen).Host;
         string presentHost = (started.Server.Advertised ?? started.Server.Listen).Host;
         if (next.Tls != started.Server.Tls || host != presentHost)

@@ -29,6 +29,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly IArchiveStore _store;
     private readonly ArchiveKeys _keys;
+    private readonly EncryptionMarker _encryption;
     private readonly LogRetentionFloor _needed = new();
     private readonly CancellationTokenSource _ending = new();
     private readonly SemaphoreSlim _inventoryLock = new(1);
@@ -52,7 +53,12 @@ internal sealed class NodeArchive : IAsyncDisposable
         ArchiveKeys keys,
         Action<string> log,
         TimeProvider time
-    ) => (_settings, _data, _store, _keys, _log, _time) = (settings, data, store, keys, log, time);
+    )
+    {
+        (_settings, _data, _store, _keys, _log, _time) = (settings, data, store, keys, log, time);
+        var file = new ArchiveNotesFile(settings.DataDirectory, "archive-encrypted", store.Location);
+        _encryption = new EncryptionMarker(file, data.Id, hasKey: keys.Current is not null);
+    }
 
     /// <summary>The archive's location, without credentials.</summary>
     internal string Location => _store.Location;
@@ -166,6 +172,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             SaveProbes = probes.Write,
             ReadKeys = () => ReadKeyFile(out _) ?? _keys,
         };
+        _encryption.RecordKey();
         _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(
@@ -211,9 +218,10 @@ internal sealed class NodeArchive : IAsyncDisposable
         };
     }
 
-    /// <summary>Gives up the lost restore points, and returns the notification for the other members.</summary>
+    /// <summary>Accepts lost restore points and a removed key, and returns the notification for the members.</summary>
     internal byte[] AcceptLoss()
     {
+        _encryption.AcceptRemoval();
         byte[] first = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(first, History?.Accept(default).Value ?? 0);
         return [.. AcceptancePrefix, .. first];
@@ -224,6 +232,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     {
         if (payload.Length == AcceptancePrefix.Length + sizeof(ulong) && payload.StartsWith(AcceptancePrefix))
         {
+            _encryption.AcceptRemoval();
             History?.Accept(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(payload[AcceptancePrefix.Length..])));
         }
     }
@@ -271,6 +280,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     {
         bool hasKey = (ReadKeyFile(out string? error) ?? ArchiveKeys.None).Has(_keys.Current?.Id ?? 0);
         vitals = CredentialFileRules.ArchiveProblem.Set(vitals, error);
+        vitals = ArchiveEncryptionRules.Mode.Set(vitals, _encryption.Mode);
         vitals = ArchiveHistoryRules.FileWithoutKey.Set(vitals, hasKey ? null : _settings.KeyFile);
         vitals = ArchiveHistoryRules.IsUnchecked.Set(vitals, History is { IsIncomplete: true } ? 1 : null);
         return ArchiveHistoryRules.Loss.Set(vitals, History?.Loss);

@@ -23,6 +23,7 @@ internal sealed class HealthReport
         FileRules.Rules,
         ArchiveRules.Rules,
         ArchiveHistoryRules.Rules,
+        ArchiveEncryptionRules.Rules,
         ApplicationRules.Rules,
         CertificateRules.Rules,
         CredentialFileRules.Rules,

@@ -46,6 +46,38 @@ public sealed class ArchiveChecksTests
         );
     }
 
+    // A node of an older release reports no mode.
+    [Theory]
+    [InlineData("on on on", null)]
+    [InlineData("off off off", null)]
+    [InlineData("on released released", null)]
+    [InlineData("on on witness", null)]
+    [InlineData("off on on", "warning")]
+    [InlineData("key-removed on on", "failing")]
+    public void A_node_without_the_archive_key_is_reported_and_can_be_restarted(string modes, string? state)
+    {
+        NodeVitals[] vitals =
+        [
+            .. modes
+                .Split(' ')
+                .Select(static mode =>
+                    ArchiveEncryptionRules.Mode.Set(
+                        new NodeVitals { IsWitness = mode is "witness" },
+                        mode is "released" ? null
+                            : mode is "witness" ? ArchiveEncryptionRules.Off
+                            : mode
+                    )
+                ),
+        ];
+
+        var health = HealthReport.Evaluate(SampleHealth.Facts("n0 n1 n2", vitals));
+
+        Assert.Equal(state, health.Conditions.SingleOrDefault(IsOfEncryption)?.StateKey);
+        Assert.DoesNotContain(health.ForRestart(null), IsOfEncryption);
+
+        static bool IsOfEncryption(Condition each) => each.Kind == ArchiveEncryptionRules.Encryption;
+    }
+
     private static NodeVitals VitalsOf(string kind, int position)
     {
         var bare = new NodeVitals { Version = "0.3.0" };

@@ -31,6 +31,9 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <summary>A token that never expires, if the cluster has a secret.</summary>
     internal string? Token { get; private set; }
 
+    /// <summary>Whether the nodes that start from now on encrypt their archive.</summary>
+    internal bool HasArchiveKey { get; set; } = true;
+
     internal GraftServer this[int node] => _servers[node]!;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -137,7 +140,7 @@ internal sealed class FaultCluster : IAsyncDisposable
         await FormWithSnapshotAsync();
         string key = Write("archive-key", new string('a', 64));
         string archive = Directory.CreateDirectory(PathOf("archive")).FullName;
-        _configure += options => (options.Archive, options.ArchiveKeyFile) = (archive, key);
+        _configure += options => (options.Archive, options.ArchiveKeyFile) = (archive, HasArchiveKey ? key : null);
         await RestartAsync(0);
         await SucceedAsync("archive", "snapshot");
         await SucceedAsync("command", "INSERT INTO t VALUES (1)");

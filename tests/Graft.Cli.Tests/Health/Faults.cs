@@ -193,6 +193,14 @@ internal static class Faults
             false
         ),
         ["archive key rotated"] = new(Archived, RestartWithKeys($"{NewKey}\n{OldKey}"), "", RestoreArchive, true),
+        ["archive key setting removed"] = new(
+            Archived,
+            static c => RestartAsync(c, hasArchiveKey: false),
+            "archive-encryption failing",
+            RestoreArchive,
+            false
+        ),
+        ["archive encryption turned off"] = new(Archived, TurnOffEncryptionAsync, "", Write, true),
         ["archive history deleted"] = new(
             Archived,
             DeleteHistoryAsync,
@@ -265,6 +273,24 @@ internal static class Faults
             cluster.Write("archive-key", keys);
             return cluster.RestartAsync(0);
         };
+
+    private static async Task RestartAsync(FaultCluster cluster, bool hasArchiveKey)
+    {
+        cluster.HasArchiveKey = hasArchiveKey;
+        await cluster.RestartAsync(0);
+        await cluster.SucceedAsync("command", "INSERT INTO t VALUES (2)");
+        await cluster.SucceedAsync("archive", "snapshot");
+    }
+
+    private static async Task TurnOffEncryptionAsync(FaultCluster cluster)
+    {
+        await RestartAsync(cluster, hasArchiveKey: false);
+        await cluster.UntilAsync(async () =>
+            (await cluster.RunAsync("doctor")).Output.Contains("lost restore points", StringComparison.Ordinal)
+        );
+        await cluster.SucceedAsync("archive", "snapshot", "--accept-loss");
+        await cluster.RestartAsync(0);
+    }
 
     // A file takes the directory's place, so the node can't write another snapshot. The node may be faster.
     private static Task BlockSnapshotsAsync(FaultCluster cluster) =>

@@ -45,6 +45,25 @@ public sealed class NextStartCheckTests : IDisposable
     }
 
     [Fact]
+    public void A_removed_archive_key_is_reported_before_the_restart()
+    {
+        string common = $"listen: 127.0.0.1:0\narchive: {_root}\n";
+        NextStartCheck check = Start($"{common}archive-key: {Write("key", new string('a', 64))}");
+        Assert.Empty(List());
+
+        Write("graft.yml", common);
+
+        Assert.Contains("at its next start", Assert.Single(List()).Reason, StringComparison.Ordinal);
+
+        IEnumerable<Condition> List() =>
+            ArchiveEncryptionRules.Rules.Evaluate(
+                CredentialFileTests.FactsOf([
+                    check.AddFacts(ArchiveEncryptionRules.Mode.Set(new NodeVitals(), ArchiveEncryptionRules.On)),
+                ])
+            );
+    }
+
+    [Fact]
     public void A_relative_data_directory_must_not_move_with_a_symbolic_link()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no PWD.");
