@@ -31,6 +31,7 @@ internal sealed class HistoryAudit
     private TimeSpan _nextListing;
     private volatile Shortfall? _shortfall;
     private volatile bool _isIncomplete;
+    private volatile bool _hasUnencrypted;
 
     internal HistoryAudit(
         ArchiveLocation archive,
@@ -74,6 +75,9 @@ internal sealed class HistoryAudit
 
     /// <summary>Whether the last audit left objects unchecked.</summary>
     internal bool IsIncomplete => _isIncomplete;
+
+    /// <summary>Whether this node has a key, but some snapshots or sealed segments aren't encrypted.</summary>
+    internal bool HasUnencrypted => _hasUnencrypted;
 
     /// <summary>Gives up the restore points that are known to be lost, and those before an entry.</summary>
     /// <returns>The oldest entry that may still be promised.</returns>
@@ -127,6 +131,7 @@ internal sealed class HistoryAudit
             .. permanent.Where(each => parts.Contains(each.Name) || ObjectName.Parse(each.Name) is LogName),
         ];
         bool isComplete = await _probes.ReadAsync(data, keys, deadline, cancellation);
+        _hasUnencrypted = _archive.Keys.Current is not null && Array.Exists(data, _probes.IsUnencrypted);
         Shortfall? found = Compare(listing, all, keys);
         if (found is not null && IsPromised(found))
         {

@@ -61,6 +61,10 @@ internal sealed class ObjectProbes(
     internal IReadOnlyList<ArchivedSegment> PiecesOf(StoredObject tail) =>
         _all.GetValueOrDefault(tail.Name)?.Pieces ?? [];
 
+    /// <summary>Returns whether an object is known to be unencrypted.</summary>
+    internal bool IsUnencrypted(StoredObject listed) =>
+        _all.GetValueOrDefault(listed.Name) is { KeyId: 0, Error: null };
+
     /// <summary>Returns why an object can't be read with these keys, or null if no reason is known.</summary>
     internal string? FindError(StoredObject listed, ArchiveKeys keys) =>
         checks.Find(listed.Name) is { IsDamaged: true, Error: { } damage } ? damage.Message

@@ -281,6 +281,8 @@ internal sealed class NodeArchive : IAsyncDisposable
         bool hasKey = (ReadKeyFile(out string? error) ?? ArchiveKeys.None).Has(_keys.Current?.Id ?? 0);
         vitals = CredentialFileRules.ArchiveProblem.Set(vitals, error);
         vitals = ArchiveEncryptionRules.Mode.Set(vitals, _encryption.Mode);
+        vitals = ArchiveRules.Cluster.Set(vitals, _node?.Cluster.ToString());
+        vitals = ArchiveRules.HasUnencrypted.Set(vitals, History is { HasUnencrypted: true } ? 1 : null);
         vitals = ArchiveHistoryRules.FileWithoutKey.Set(vitals, hasKey ? null : _settings.KeyFile);
         vitals = ArchiveHistoryRules.IsUnchecked.Set(vitals, History is { IsIncomplete: true } ? 1 : null);
         return ArchiveHistoryRules.Loss.Set(vitals, History?.Loss);

@@ -6,6 +6,12 @@ namespace Graft;
 /// <summary>Checks that the cluster's writes are being archived, if any node has an archive configured.</summary>
 internal static class ArchiveRules
 {
+    /// <summary>The archived cluster's ID. A restore needs it if several clusters share the archive.</summary>
+    internal static readonly Fact Cluster = new("archive-cluster");
+
+    /// <summary>Present if the node has a key, but older restore points are stored in unencrypted objects.</summary>
+    internal static readonly Fact HasUnencrypted = new("archive-unencrypted");
+
     internal static readonly ConditionKind Archive = new(
         "archive",
         HealthQuestion.Restore,
@@ -110,9 +116,26 @@ internal static class ArchiveRules
                     { Ticks: 0 } => $"all writes are archived in {archive.Location}",
                     { } lag => $"writes are archived in {archive.Location}, with a lag of {Durations.Roughly(lag)}",
                 },
-                DescribeRange(archive)
+                DescribeRange(archive) + DescribeOptions(facts.Vitals)
             );
         }
+    }
+
+    // Another cluster can start to use the archive at any time, so the options always include the ID.
+    private static string DescribeOptions(List<NodeVitals> nodes)
+    {
+        if (nodes.Select(Cluster.Text).FirstOrDefault(static id => id is not null) is not { } cluster)
+        {
+            return "";
+        }
+
+        bool hasKey = nodes.Exists(static each => ArchiveEncryptionRules.Mode.Text(each) is ArchiveEncryptionRules.On);
+        return $" with the options --cluster-id {cluster}{(hasKey ? " --archive-key FILE" : "")}"
+            + (
+                nodes.Exists(static each => HasUnencrypted.Number(each) == 1)
+                    ? ". Older restore points aren't encrypted, and also need --allow-unencrypted"
+                    : ""
+            );
     }
 
     private static Condition? FindMismatch(ClusterFacts facts, List<ClusterFacts.Report> archiving)

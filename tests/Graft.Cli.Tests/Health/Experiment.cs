@@ -17,14 +17,32 @@ internal sealed record Experiment(Func<FaultCluster, Task<bool>> Predict, Func<F
     );
 
     /// <summary>Restores the oldest and the newest point with the node's key file.</summary>
-    internal static readonly Experiment RestoreArchive = new(IsOk("restore"), static async cluster =>
-    {
-        string[] restore = ["restore", cluster.PathOf("archive"), "--archive-key", cluster.PathOf("archive-key")];
-        string first = cluster.Read("first-write");
-        return (await cluster.RunAsync([.. restore, "--to", NewPath(), "--before", first])).Code == 0
-            && (await cluster.RunAsync([.. restore, "--to", NewPath()])).Code == 0;
+    internal static readonly Experiment RestoreArchive = new(IsOk("restore"), static cluster =>
+        RestoreAsync(cluster, ["--archive-key", cluster.PathOf("archive-key")])
+    );
 
-        string NewPath() => cluster.PathOf(Path.GetRandomFileName());
+    /// <summary>Restores the same points with only the options that <c>graft doctor</c> prints.</summary>
+    internal static readonly Experiment RestoreAsAdvised = new(IsOk("restore"), static async cluster =>
+    {
+        string[] words = (await cluster.RunAsync("doctor")).Output.Split(
+            [' ', '\n', '.'],
+            StringSplitOptions.RemoveEmptyEntries
+        );
+        return await RestoreAsync(
+            cluster,
+            [
+                .. words.SelectMany<string, string>(
+                    (word, i) =>
+                        word switch
+                        {
+                            "--cluster-id" => [word, words[i + 1]],
+                            "--archive-key" => [word, cluster.PathOf("archive-key")],
+                            "--allow-unencrypted" => [word],
+                            _ => [],
+                        }
+                ),
+            ]
+        );
     });
 
     internal static readonly Experiment RestoreBackup = new(IsOk("restore"), static async cluster =>
@@ -101,6 +119,16 @@ internal sealed record Experiment(Func<FaultCluster, Task<bool>> Predict, Func<F
             code,
             output.Length == 0 ? null : JsonNode.Parse(output)!["conditions"]?.AsArray().OfType<JsonNode>().ToArray()
         );
+    }
+
+    private static async Task<bool> RestoreAsync(FaultCluster cluster, string[] options)
+    {
+        string[] restore = ["restore", cluster.PathOf("archive"), .. options];
+        string first = cluster.Read("first-write");
+        return (await cluster.RunAsync([.. restore, "--to", NewPath(), "--before", first])).Code == 0
+            && (await cluster.RunAsync([.. restore, "--to", NewPath()])).Code == 0;
+
+        string NewPath() => cluster.PathOf(Path.GetRandomFileName());
     }
 
     private static async Task<bool> WriteAsync(FaultCluster cluster) =>

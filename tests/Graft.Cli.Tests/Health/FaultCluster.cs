@@ -134,7 +134,7 @@ internal sealed class FaultCluster : IAsyncDisposable
         return FormAsync(1);
     }
 
-    /// <summary>Creates an encrypted archive with two base snapshots. The log can't replace the older one.</summary>
+    /// <summary>Creates an archive with two base snapshots. The log can't replace the older one.</summary>
     internal async Task FormWithArchiveAsync()
     {
         await FormWithSnapshotAsync();
@@ -146,7 +146,7 @@ internal sealed class FaultCluster : IAsyncDisposable
         await SucceedAsync("command", "INSERT INTO t VALUES (1)");
         Write("first-write", $"{this[0].Node.Group().Applied.Value}");
         await SucceedAsync("archive", "snapshot");
-        await UntilAsync(() => Experiment.RestoreArchive.Try(this));
+        await UntilAsync(() => Experiment.RestoreAsAdvised.Try(this));
 
         // A node verifies the archive at startup, and notes how far back it reaches.
         await RestartAsync(0);

@@ -201,6 +201,18 @@ internal static class Faults
             false
         ),
         ["archive encryption turned off"] = new(Archived, TurnOffEncryptionAsync, "", Write, true),
+        ["archive key added later"] = new(
+            static c =>
+            {
+                c.HasArchiveKey = false;
+                return c.FormWithArchiveAsync();
+            },
+            static c => RestartAsync(c, hasArchiveKey: true),
+            "",
+            RestoreAsAdvised,
+            true
+        ),
+        ["archive shared with another cluster"] = new(Archived, ShareArchiveAsync, "", RestoreAsAdvised, true),
         ["archive history deleted"] = new(
             Archived,
             DeleteHistoryAsync,
@@ -290,6 +302,17 @@ internal static class Faults
         );
         await cluster.SucceedAsync("archive", "snapshot", "--accept-loss");
         await cluster.RestartAsync(0);
+    }
+
+    private static async Task ShareArchiveAsync(FaultCluster cluster)
+    {
+        await using var other = new FaultCluster();
+        await other.FormWithArchiveAsync();
+        await other.StopAsync(0);
+        string objects = Assert.Single(Directory.GetDirectories(other.PathOf("archive")), static path =>
+            !Path.GetFileName(path).StartsWith('.')
+        );
+        Directory.Move(objects, cluster.PathOf($"archive/{Path.GetFileName(objects)}"));
     }
 
     // A file takes the directory's place, so the node can't write another snapshot. The node may be faster.
