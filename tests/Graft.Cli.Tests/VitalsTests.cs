@@ -392,6 +392,25 @@ public sealed class VitalsTests
         Assert.DoesNotContain("backup", Look(null, Well), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, "the time of the last backup is unknown; it may be recorded on bob")]
+    [InlineData(9, "last known backup 9 d ago; a later one may be recorded on bob")]
+    [InlineData(1, "last backup ")]
+    public void A_missing_report_is_not_evidence_of_a_missing_backup(int? days, string reason)
+    {
+        NodeVitals ann = Well with { BackupAt = days is { } age ? Noon.AddDays(-age) : null };
+        ClusterFacts facts = SampleHealth.Facts("ann bob", ann, Well);
+
+        IEnumerable<Condition> found = BackupRules.Rules.Evaluate(
+            facts with
+            {
+                Members = [facts.Members[0], facts.Members[1] with { IsUp = false, Vitals = null }],
+            }
+        );
+
+        Assert.StartsWith(reason, Assert.Single(found).Reason, StringComparison.Ordinal);
+    }
+
     private static string Look(TimeSpan? backupAge, params NodeVitals[] nodes)
     {
         ClusterFacts facts = SampleHealth.Facts("ann bob", nodes);

@@ -46,7 +46,7 @@ internal sealed record MemberHealth(IReadOnlyList<MemberHealth.Row> All)
     internal bool MayBeOutdated => Lagging.Count > 0 || IsIncomplete || Program is { Active: null };
 
     /// <summary>
-    /// The age of the latest backup, by the clock of the node that served the backup, or null if no backup is known.
+    /// The age of the latest backup, by the clock of the node that recorded it, or null if no backup is known.
     /// </summary>
     internal TimeSpan? BackupAge => BackupRules.FindAge(Nodes);
 

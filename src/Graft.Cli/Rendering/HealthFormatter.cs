@@ -36,7 +36,7 @@ internal static class HealthFormatter
             .. leader.DatabaseBytes is { } database ? [$"database {Words.Bytes(database)}"] : Array.Empty<string>(),
             .. leader.LogBytes is { } log ? [$"log {Words.Bytes(log)}"] : Array.Empty<string>(),
             vitals.BackupAge is { } age ? $"last backup {Durations.Roughly(age)} ago"
-            // Each node only knows about the backups that were downloaded from that node.
+            // The only record of a backup may be on a member that is down.
             : view.Members.All(view.IsUp) ? "no backup recorded"
             : "no backup recorded on the reachable nodes",
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],

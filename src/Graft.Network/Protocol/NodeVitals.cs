@@ -247,7 +247,7 @@ public sealed record NodeVitals
     /// <summary>The 99th percentile of log fsync latency, or null if there were no fsyncs.</summary>
     public TimeSpan? FlushSlow { get; init; }
 
-    /// <summary>When the node last served a full database backup, or null if it has never served one.</summary>
+    /// <summary>When the node last served a full database backup or was notified of one, or null if never.</summary>
     public DateTimeOffset? BackupAt { get; init; }
 
     /// <summary>

@@ -3,11 +3,11 @@ using System.Globalization;
 namespace Graft.Server;
 
 /// <summary>
-/// Records when this node last served a full backup. The time is stored in a file in the data directory to survive
-/// restarts.
+/// Records when this node last served a full backup or was notified of one. The time is stored in a file in the data
+/// directory to survive restarts.
 /// </summary>
 /// <remarks>
-/// Each node knows only its own backups, so query all nodes for the cluster's latest.
+/// A node misses the backups that are made while it is unreachable, so query all nodes for the cluster's latest.
 /// </remarks>
 internal sealed class LastBackupFile
 {

@@ -7,6 +7,8 @@ namespace Graft.Server;
 /// <summary>Collects the health report of this node and its machine for operators.</summary>
 internal sealed class NodeHealthCollector : IDisposable
 {
+    private static readonly TimeSpan NotificationTimeout = TimeSpan.FromSeconds(5);
+
     private readonly ClusterView _cluster;
     private readonly LastBackupFile _backups;
     private readonly UnconfirmedBackups _unconfirmed = new();
@@ -36,6 +38,9 @@ internal sealed class NodeHealthCollector : IDisposable
     /// <summary>The database being reported on.</summary>
     internal ISqlDatabase Database { get; }
 
+    // Has no timestamp, because a backup's age is measured by the clock of the node that reports it.
+    private static ReadOnlySpan<byte> BackupNotification => "backed-up"u8;
+
     public void Dispose() => _timer.Dispose();
 
     /// <summary>Records that a full backup was sent.</summary>
@@ -64,7 +69,35 @@ internal sealed class NodeHealthCollector : IDisposable
         return isKnown;
     }
 
+    /// <summary>Handles another member's notification, if it announces a backup.</summary>
+    internal void OnNotification(ReadOnlySpan<byte> payload)
+    {
+        if (payload.SequenceEqual(BackupNotification))
+        {
+            SaveBackupTime();
+        }
+    }
+
     private void RecordBackup()
+    {
+        SaveBackupTime();
+        _ = AnnounceBackupAsync();
+    }
+
+    // The record must outlive this node. The backup doesn't wait for this, because a member may be unreachable.
+    private async Task AnnounceBackupAsync()
+    {
+        try
+        {
+            await _cluster.Node.NotifyMembersAsync(BackupNotification.ToArray(), NotificationTimeout);
+        }
+        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
+        {
+            // The node is stopping.
+        }
+    }
+
+    private void SaveBackupTime()
     {
         _backups.Set(TimeProvider.System.GetUtcNow());
         Volatile.Write(ref _hasChanged, true);

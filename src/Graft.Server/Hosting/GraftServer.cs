@@ -320,6 +320,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             {
                 revokedSessions.Take(message);
                 _archive?.OnNotification(message.Span);
+                Volatile.Read(ref _api)?.Vitals.OnNotification(message.Span);
             },
             ManagesGroups = true,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,

@@ -14,7 +14,7 @@ internal static class BackupRules
 
     internal static readonly RuleSet Rules = new(Evaluate, [Backup]);
 
-    /// <summary>Returns the latest backup's age by the clock of the node that served it, or null if unknown.</summary>
+    /// <summary>Returns the latest backup's age by the clock of the node that recorded it, or null if none.</summary>
     internal static TimeSpan? FindAge(List<NodeVitals> nodes)
     {
         TimeSpan? least = null;
@@ -46,9 +46,16 @@ internal static class BackupRules
             yield break;
         }
 
-        string reason = age is { } past
-            ? $"last backup {Durations.Roughly(past)} ago"
-            : "no node has a record of a backup";
+        // A backup isn't announced by embedded nodes or older releases, or to members that are down.
+        string silent = age <= limit ? "" : MemberText.Names(facts.Members.Where(static each => each.Vitals is null));
+        string reason = (age, silent) switch
+        {
+            ({ } past, "") => $"last backup {Durations.Roughly(past)} ago",
+            ({ } past, _) =>
+                $"last known backup {Durations.Roughly(past)} ago; a later one may be recorded on {silent}",
+            (null, "") => "no node has a record of a backup",
+            (null, _) => $"the time of the last backup is unknown; it may be recorded on {silent}",
+        };
         yield return age <= limit
             ? Backup.Ok(reason)
             : Backup.Warning(

@@ -49,6 +49,24 @@ public sealed class HealthPredictionTests
         }
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task The_record_of_a_backup_outlives_the_node_that_served_it()
+    {
+        Prerequisite.RequireLinuxX64();
+        await using var cluster = new FaultCluster();
+        await cluster.FormAsync(3);
+        await cluster.SucceedAsync("status", "--check");
+
+        await cluster[2].Node.BackupAsync(Stream.Null, allowStale: true, TestContext.Current.CancellationToken);
+        await Poll.UntilAsync(() => File.Exists(cluster.PathOf("n0/last-backup")));
+        await cluster.StopAsync(2);
+
+        await cluster.UntilAsync(async () =>
+            (await cluster.RunAsync("doctor")).Output.Contains("ok    last backup", StringComparison.Ordinal)
+        );
+    }
+
     private static async Task<bool> ReportsAsync(FaultCluster cluster, Fault fault, params string[] command)
     {
         (int code, JsonNode[]? conditions) = await Experiment.ListAsync(cluster, command);

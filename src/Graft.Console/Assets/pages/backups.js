@@ -31,7 +31,7 @@ export default function backups(page) {
       .sort()
       .at(-1) ?? null;
 
-  /** Warns about unreachable nodes, because each node records only its own backups. */
+  /** Warns about unreachable nodes, because they may have the only record of a backup. */
   const notHeard = () => {
     const silent = (live.cluster?.nodes ?? []).filter(node => !node.reachable).map(nodeName);
     return (
