@@ -1,9 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Graft.Network;
-using Graft.Programs;
 using Graft.Server;
-using Graft.Storage;
 using Graft.Supervisor;
 
 namespace Graft.Cli;
@@ -13,16 +11,12 @@ namespace Graft.Cli;
 /// <param name="started">The configuration that it read.</param>
 internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactSource
 {
-    private readonly ApplicationFiles? _application = started.Unchanged is { } options
-        ? new(options, SystemCalls.Current)
-        : null;
-
+    private readonly RunOptionFacts? _application = started.Unchanged is { } options ? new(options) : null;
     private readonly string? _entryPath = FindEntryPath(run);
 
     public NodeVitals AddFacts(NodeVitals vitals)
     {
         vitals = _application?.AddFacts(vitals) ?? vitals;
-        vitals = started.Unchanged is { } options ? WithSharedOptions(vitals, options) : vitals;
         try
         {
             return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithCredentials(vitals, ReadNext());
@@ -38,22 +32,6 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
             string problem = (failure as FailureException)?.Failure.Message ?? failure.Message;
             return CredentialFileRules.ConfigurationProblem.Set(vitals, problem);
         }
-    }
-
-    private static NodeVitals WithSharedOptions(NodeVitals vitals, ProgramOptions options)
-    {
-        vitals = SharedSettingRules.Databases.Set(vitals, Join(options.Databases.Select(static each => each.Name)));
-        vitals = SharedSettingRules.Directories.Set(vitals, Join(options.Roots.Select(static each => each.Name)));
-        vitals = SharedSettingRules.Ports.Set(
-            vitals,
-            Join(options.Doors.Select(static each => $"{each.Rule.ProgramPort}"))
-        );
-
-        // The order of patterns matters.
-        return SharedSettingRules.Excludes.Set(vitals, string.Join(' ', options.Excludes));
-
-        static string Join(IEnumerable<string> names) =>
-            string.Join(' ', new SortedSet<string>(names, StringComparer.Ordinal));
     }
 
     // This node still occupies its present port, so for that port only the host can be checked.
