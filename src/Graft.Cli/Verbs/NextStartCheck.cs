@@ -112,16 +112,16 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
         string presentHost = (started.Server.Advertised ?? started.Server.Listen).Host;
         if (next.Tls != started.Server.Tls || host != presentHost)
         {
-            ICertificateSource tls = new SocketNetwork(new SocketNetworkOptions { Tls = next.Tls });
+            CertificateFiles? files = next.Tls is { } after ? new(after, null) : null;
             DateTimeOffset now = run.Terminal.Time.GetUtcNow();
-            string? problem = tls.FindCertificateProblem(host, now);
-            if (problem is null && (started.Server.Tls, next.Tls) is ({ } before, { } after))
+            string? problem = files?.FindProblem(host, now);
+            if (problem is null && started.Server.Tls is { } before)
             {
-                problem = new CertificateFiles(after, null).FindRegression(host, new(before, null), presentHost, now);
+                problem = files?.FindRegression(host, new(before, null), presentHost, now);
             }
 
             vitals = CredentialFileRules.CertificateProblem.Set(vitals, problem);
-            vitals = CredentialFileRules.CertificateTrust.Set(vitals, $"{tls.Trust}");
+            vitals = CredentialFileRules.CertificateTrust.Set(vitals, $"{CertificateFiles.TrustOf(files)}");
         }
 
         return vitals;

@@ -28,7 +28,11 @@ internal sealed class CertificateFiles
         (_options, _happened) = (options, happened);
 
     /// <inheritdoc cref="ICertificateSource.Trust"/>
-    internal PeerTrust? Trust => _options.AllowsPlain ? null : Volatile.Read(ref _chain)?.Value.Trust;
+    /// <param name="files">The files, or null for a node without TLS.</param>
+    internal static PeerTrust? TrustOf(CertificateFiles? files) =>
+        files is null ? new([PeerTrust.Nothing], [PeerTrust.Nothing])
+        : files._options.AllowsPlain ? null
+        : Volatile.Read(ref files._chain)?.Value.Trust;
 
     /// <returns>An object that unsubscribes when disposed.</returns>
     internal IDisposable Watch(Action<NetworkEvent> watcher)

@@ -222,8 +222,7 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
 
     bool ICertificateSource.AllowsPlain => _options.Tls is { AllowsPlain: true };
 
-    PeerTrust? ICertificateSource.Trust =>
-        _certificates is null ? new([PeerTrust.Nothing], [PeerTrust.Nothing]) : _certificates.Trust;
+    PeerTrust? ICertificateSource.Trust => CertificateFiles.TrustOf(_certificates);
 
     string? ICertificateSource.FindCertificateProblem(string host, DateTimeOffset now) =>
         _certificates?.FindProblem(host, now);

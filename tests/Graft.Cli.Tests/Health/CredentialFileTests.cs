@@ -108,7 +108,10 @@ public sealed class CredentialFileTests : IDisposable
             var files = new CertificateFiles(Install(TestAuthority.Create(Host, 5, issuer)), null);
             Write("ca", authorities);
             files.Read();
-            return CredentialFileRules.CertificateTrust.Set(new NodeVitals(), files.Trust!.ToString());
+            return CredentialFileRules.CertificateTrust.Set(
+                new NodeVitals(),
+                CertificateFiles.TrustOf(files)!.ToString()
+            );
         }
     }
 
