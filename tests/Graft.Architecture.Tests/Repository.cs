@@ -321,7 +321,19 @@ internal static class Repository
         ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "Backups", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
         ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Writes", "Processes", "."],
-        ["Graft.Simulation.Nodes"] = ["Loop", "Machines", "Network", "World"],
+        ["Graft.Simulation.Nodes"] =
+        [
+            "Loop",
+            "Machines",
+            "Network",
+            "Cluster",
+            "Clients",
+            "Faults",
+            "Checks",
+            "Hosting",
+            "Scenarios",
+            "World",
+        ],
         ["Graft.Sql"] =
         [
             "Values",

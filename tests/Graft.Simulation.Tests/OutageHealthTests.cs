@@ -24,8 +24,8 @@ public sealed class OutageHealthTests
             marks.UnionWith(report.Marks.Keys);
         }
 
-        Assert.Contains(NodeWorld.HealthConfirmed, marks);
-        Assert.Contains(NodeWorld.OutageReported, marks);
+        Assert.Contains(OutageScenario.HealthConfirmed, marks);
+        Assert.Contains(OutageScenario.OutageReported, marks);
     }
 
     // The cluster's only voter has a stalled disk, so it stays the leader and no member lags behind it.

@@ -86,6 +86,18 @@ internal sealed class WorldLoop
         }
     }
 
+    /// <summary>Fails the run unless a rule holds.</summary>
+    internal void Require(bool holds, string rule)
+    {
+        if (!holds)
+        {
+            Fail($"invariant violated: {rule}");
+        }
+    }
+
+    /// <summary>Waits on the clock of the <see cref="Root"/> process.</summary>
+    internal Task DelayAsync(TimeSpan time) => Task.Delay(time, Root.Time, CancellationToken.None);
+
     /// <summary>Reads the monotonic clock. As on a real machine, no two readings are equal.</summary>
     internal long ReadClock() => ++_now;
 

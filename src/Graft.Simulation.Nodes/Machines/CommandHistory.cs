@@ -232,13 +232,7 @@ internal sealed class CommandHistory(WorldLoop loop)
     /// <summary>Returns the list length after applying the entries up to an index.</summary>
     internal int LengthAt(LogIndex index) => _applied.Count(row => row.Index <= index.Value);
 
-    internal void Require(bool holds, string rule)
-    {
-        if (!holds)
-        {
-            loop.Fail($"invariant violated: {rule}");
-        }
-    }
+    internal void Require(bool holds, string rule) => loop.Require(holds, rule);
 
     private void Know(int length)
     {

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Globalization;
 using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
@@ -9,40 +8,261 @@ namespace Graft.Simulation.Nodes;
 /// </summary>
 /// <remarks>docs/internals/simulation.md describes the scenarios and the checks.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class NodeWorld
+public sealed class NodeWorld
 {
-    private static readonly TimeSpan HealTime = TimeSpan.FromSeconds(90);
-
-    private readonly NodeWorldOptions _options;
     private readonly NodeRunSettings _settings;
-    private readonly SeededRandom _acts;
-    private readonly SeededRandom _seeds;
+    private readonly NodeWorldOptions _options;
     private readonly WorldLoop _loop;
-    private readonly SimulatedNetwork _network;
+    private readonly RunLog _log;
     private readonly CommandHistory _history;
-    private readonly WorldMeters _meters;
-    private readonly List<SimulatedNode> _nodes = [];
-    private readonly SortedDictionary<string, long> _tally = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, long> _marks = new(StringComparer.Ordinal);
-    private bool _isCalm = true;
-    private bool _isOver;
+    private readonly SimulatedCluster _cluster;
+    private readonly NodeLifecycle _lifecycle;
+    private readonly FaultSchedule _schedule;
+    private readonly NodeHost _host;
+    private readonly BlockedPoolChecks _poolChecks;
+    private readonly ClusterBootstrap _bootstrap;
+    private readonly FaultPhase _faultPhase;
+    private readonly HealingPhase _healingPhase;
+    private readonly DataLossPhase _dataLossPhase;
+    private readonly OutageScenario _outage;
+    private readonly MajorityLossScenario _majorityLoss;
+    private readonly ShutdownScenario _shutdown;
+    private readonly RecoveryScenario _recovery;
 
     private NodeWorld(ulong seed, NodeRunSettings settings, WorldMeters meters)
     {
         var random = new SeededRandom(seed);
+        _settings = settings;
         _options = new NodeWorldOptions(random.Fork(), settings.ReplicatesEffects)
         {
             Rollouts = new RolloutPlan(new SeededRandom(~seed), settings),
         };
-        (_settings, _meters) = (settings, meters);
-        _loop = new WorldLoop(random.Fork()) { TurnEnded = OnTurnEnded };
-        _network = new SimulatedNetwork(_loop, random.Fork(), _options.Network);
-        _acts = random.Fork();
-        (_faultSeeds, _faults) = (random.Fork(), random.Fork());
-        _seeds = random.Fork();
-        _losses = random.Fork();
-        _stateFaults = random.Fork();
+        _loop = new WorldLoop(random.Fork());
+        var network = new SimulatedNetwork(_loop, random.Fork(), _options.Network);
+        var streams = new RandomStreams(random);
+        var phase = new RunPhase();
+        _log = new RunLog(_loop, settings.Trace);
         _history = new CommandHistory(_loop) { Truncated = length => settings.Subject?.Forget(length) };
+
+        _cluster = new SimulatedCluster(_history);
+        var calls = new CallTracker(_loop, _log, _history);
+        var waiter = new ClusterWaiter(_loop, _history, _cluster, calls);
+        var storageChecks = new StorageChecks(_loop, settings, _log, _cluster);
+        _lifecycle = new NodeLifecycle(_loop, network, _options, settings, phase, streams, _log, _cluster, calls)
+        {
+            Starting = storageChecks.CheckMembers,
+            RunNode = RunNodeAsync,
+        };
+        _loop.TurnEnded = _lifecycle.OnTurnEnded;
+
+        var admin = new AdminRequests(_log);
+        var clients = new SimulatedClients(_loop, network, _options, streams);
+        var requests = new CheckedRequests(_options, settings, _log, _history, calls);
+        var leaderRequests = new LeaderRequests(_loop, streams, _history, _cluster, waiter, requests);
+        var groups = new OtherGroups(_loop, _options, phase, streams, _log, _cluster, calls, waiter);
+
+        var networkFaults = new NetworkFaults(_loop, network, _options, streams, _log, _cluster);
+        var diskFaults = new DiskFaults(_loop, _options, settings, streams, _log, _cluster);
+        var sequences = new FaultSequences(
+            _loop,
+            _options,
+            phase,
+            streams,
+            _log,
+            _cluster,
+            _lifecycle,
+            admin,
+            networkFaults,
+            diskFaults
+        );
+        var membershipFaults = new MembershipFaults(_loop, _options, phase, streams, _log, _cluster, calls, _lifecycle);
+        _schedule = new FaultSchedule(_loop, _options, settings, phase, streams, _log);
+        var injector = new FaultInjector(
+            _loop,
+            settings,
+            streams,
+            _log,
+            _cluster,
+            _lifecycle,
+            admin,
+            groups,
+            networkFaults,
+            diskFaults,
+            sequences,
+            membershipFaults
+        );
+
+        var multiStep = new MultiStepCalls(settings, phase, _log, _history, calls, requests, sequences.DisturbWrite);
+        var callers = new Callers(
+            _loop,
+            _options,
+            settings,
+            phase,
+            streams,
+            _history,
+            _cluster,
+            calls,
+            clients,
+            requests,
+            multiStep
+        );
+
+        var majorityCheck = new MajorityCheck(_loop, network, _options, phase, _log, _history, _cluster, waiter);
+        var removalCheck = new RemovalCheck(_loop, _log);
+        var clientChecks = new ClientChecks(
+            _loop,
+            _options,
+            settings,
+            streams,
+            _history,
+            _cluster,
+            waiter,
+            clients,
+            requests
+        );
+        var rolloutChecks = new RolloutChecks(_loop, network, _options, _log, _cluster, waiter);
+        _poolChecks = new BlockedPoolChecks(_loop, network, _options, _log, _cluster, waiter);
+
+        var alarms = new AlarmHandler(_loop, _options, settings, streams, _log, _lifecycle);
+        var configurator = new NodeConfigurator(_loop, network, _options, meters, phase, streams, _log, alarms);
+        var machines = new MachineFactory(
+            _loop,
+            _options,
+            settings,
+            phase,
+            streams,
+            _log,
+            _history,
+            groups,
+            sequences.DisturbWrite
+        );
+        _host = new NodeHost(
+            _loop,
+            _options,
+            settings,
+            phase,
+            streams,
+            _log,
+            _cluster,
+            _lifecycle,
+            diskFaults,
+            storageChecks,
+            removalCheck,
+            configurator,
+            machines
+        );
+
+        var retirement = new MemberRetirement(_loop, _log, _cluster, waiter, _lifecycle, clients, requests);
+        var effectsScenario = new EffectsScenario(
+            _loop,
+            _options,
+            streams,
+            _log,
+            _history,
+            _cluster,
+            calls,
+            waiter,
+            requests
+        );
+        var minorityDown = new MinorityDownScenario(
+            _loop,
+            _options,
+            streams,
+            _log,
+            _history,
+            _cluster,
+            waiter,
+            _lifecycle,
+            requests,
+            leaderRequests,
+            groups,
+            networkFaults,
+            diskFaults
+        );
+        _bootstrap = new ClusterBootstrap(
+            _options,
+            settings,
+            streams,
+            _history,
+            _cluster,
+            waiter,
+            _lifecycle,
+            requests
+        );
+        _faultPhase = new FaultPhase(
+            _loop,
+            settings,
+            phase,
+            calls,
+            callers,
+            groups,
+            _schedule,
+            injector,
+            majorityCheck
+        );
+        _healingPhase = new HealingPhase(
+            _loop,
+            settings,
+            phase,
+            _log,
+            _cluster,
+            waiter,
+            admin,
+            groups,
+            injector,
+            clientChecks,
+            rolloutChecks,
+            retirement,
+            effectsScenario
+        );
+        _dataLossPhase = new DataLossPhase(
+            _loop,
+            settings,
+            streams,
+            _log,
+            _history,
+            _cluster,
+            waiter,
+            _lifecycle,
+            leaderRequests,
+            groups,
+            diskFaults,
+            minorityDown
+        );
+        _outage = new OutageScenario(_loop, network, streams, _log, _cluster, waiter, clients, clientChecks);
+        _majorityLoss = new MajorityLossScenario(
+            _loop,
+            network,
+            _options,
+            settings,
+            phase,
+            streams,
+            _log,
+            _cluster,
+            waiter,
+            _lifecycle,
+            clients,
+            requests,
+            leaderRequests,
+            callers,
+            diskFaults
+        );
+        _shutdown = new ShutdownScenario(_loop, network, _cluster, waiter, _lifecycle, admin, clients, storageChecks);
+        _recovery = new RecoveryScenario(
+            _loop,
+            _options,
+            settings,
+            phase,
+            streams,
+            _log,
+            _history,
+            _cluster,
+            waiter,
+            _lifecycle,
+            clients,
+            requests,
+            callers
+        );
     }
 
     /// <summary>Runs one seed to completion, or until the first violation.</summary>
@@ -54,13 +274,13 @@ public sealed partial class NodeWorld
         var over = new TaskCompletionSource();
         world._loop.Root.Start(() => world.PlayGuardedAsync(over));
         world._loop.RunUntil(over.Task, TimeSpan.FromSeconds(settings.Seconds + 600));
-        foreach (SimulatedNode node in world._nodes.Where(static node => node.Tested is not null))
+        foreach (SimulatedNode node in world._cluster.Nodes.Where(static node => node.Tested is not null))
         {
             // These nodes outlived the run, and their state machines may hold another library's unmanaged resources.
-            world.KillProcess(node);
+            world._lifecycle.KillProcess(node);
         }
 
-        world.Trace("world", world._loop.Failure is { } failure ? $"FAILED {failure}" : "run passed");
+        world._log.Trace("world", world._loop.Failure is { } failure ? $"FAILED {failure}" : "run passed");
         return new NodeSeedReport
         {
             Seed = seed,
@@ -72,9 +292,9 @@ public sealed partial class NodeWorld
             Digest = world._loop.Digest,
             Acknowledged = world._history.Acknowledged,
             ReadsServed = world._history.Reads,
-            Faults = world._tally,
-            Marks = world._marks,
-            FaultsDrawn = world._faultsDrawn,
+            Faults = world._log.Faults,
+            Marks = world._log.Marks,
+            FaultsDrawn = world._schedule.FaultsDrawn,
             Failure = world._loop.Failure,
             Where = world._loop.Where,
         };
@@ -84,7 +304,7 @@ public sealed partial class NodeWorld
     {
         try
         {
-            await PlayAsync();
+            await PlayAsync(over.Task);
         }
 #pragma warning disable CA1031 // Any exception fails this seed only.
         catch (Exception crash)
@@ -96,119 +316,43 @@ public sealed partial class NodeWorld
         over.TrySetResult();
     }
 
-    private async Task PlayAsync()
+    private async Task PlayAsync(Task run)
     {
-        await BootstrapAsync();
-        _servedAt = _loop.Now;
-        _loop.Observe(_options.ElectionTimeout / 2, CheckMajority);
-        _isCalm = false;
-        StartCallers();
-        _loop.Root.Start(WatchCallsAsync);
-        _loop.Root.Start(InjectFaultsAsync);
-        await DelayAsync(TimeSpan.FromSeconds(_settings.Seconds));
-
-        Trace("world", "phase 2: faults stop, and the cluster must recover");
-        _isCalm = true;
-        HealAll();
-        await UntilAsync(
-            () => _nodes.TrueForAll(static node => node.IsRetired || node.Running is not null),
-            "all nodes must be running again"
-        );
-        if (_settings.Subject is { } rotten)
-        {
-            await RepairStatesAsync(rotten);
-        }
-
-        await RetireRemovedAsync();
-        await UntilAsync(HasLeader, "all nodes must follow one leader");
-        _callers.AreDone = true;
-        await UntilAsync(() => _callers.Open.Count == 0, "all calls must complete");
-        await CheckRolloutsAsync();
-        await PlayEffectsAsync();
-        await SettleAllAsync();
-        await WriteLastAsync();
-        await UntilAsync(HaveConverged, "all nodes must reach the same state");
-        await SettleGroupsAsync();
-        await CheckIdleAsync();
-        await CheckBlockedPoolsAsync();
-        await PlayLossesAsync();
+        await _bootstrap.RunAsync();
+        await _faultPhase.PlayAsync(run);
+        await _healingPhase.PlayAsync();
+        await _poolChecks.CheckBlockedPoolsAsync();
+        await _dataLossPhase.PlayAsync();
         if (_settings.EndsInOutage)
         {
-            await PlayOutageAsync();
+            await _outage.PlayAsync();
+            return;
         }
 
-        if (_settings.EndsInOutage || await PlayMajorityLossAsync())
+        if (await _majorityLoss.PlayAsync())
         {
-            _isOver = true;
             return;
         }
 
         if (_settings.Subject is { } subject)
         {
             foreach (
-                SimulatedNode node in Members
-                    .Where(static node => node is { Tested: not null, Kind: not MemberKind.Witness })
+                SimulatedNode node in _cluster
+                    .Members.Where(static node => node is { Tested: not null, Kind: not MemberKind.Witness })
                     .ToArray()
             )
             {
-                await InvokeOnAsync(node, async _ => await node.Tested!.ExamineAsync());
+                await node.InvokeAsync(async _ => await node.Tested!.ExamineAsync());
             }
 
             await subject.ValidateAsync(_history, _loop.Root.Time);
         }
 
-        await CheckBlockedTransferAsync();
-        await StopAllAsync();
-        CompareDisks();
-        await PlayRecoveryAsync();
-        _isOver = true;
+        await _poolChecks.CheckBlockedTransferAsync();
+        await _shutdown.PlayAsync();
+        await _recovery.PlayAsync();
     }
 
-    private Task DelayAsync(TimeSpan time) => Task.Delay(time, _loop.Root.Time, CancellationToken.None);
-
-    /// <summary>
-    /// Returns a random duration that is usually below <c>mean</c>, and occasionally up to five times as long.
-    /// </summary>
-    private static TimeSpan Around(SeededRandom random, TimeSpan mean) =>
-        random.Next(TimeSpan.Zero, random.Chance(150) ? mean * 5 : mean);
-
-    private async Task UntilAsync(Func<bool> holds, string expectation)
-    {
-        TimeSpan limit = _loop.Elapsed + HealTime;
-        while (!holds())
-        {
-            if (_loop.Elapsed > limit)
-            {
-                _loop.Fail(
-                    $"invariant violated: within {HealTime.TotalSeconds} s without new faults, {expectation} "
-                        + $"({Describe()})"
-                );
-            }
-
-            await DelayAsync(TimeSpan.FromMilliseconds(20));
-        }
-    }
-
-    private void Mark(NodeMark name) => Mark(name.ToString());
-
-    private void Mark(EffectsMark name) => Mark(name.ToString());
-
-    private void Mark(string name) => _marks[name] = _marks.GetValueOrDefault(name) + 1;
-
-    private int DrawDrift() => _options.DriftMax == 0 ? 0 : _seeds.Next(0, _options.DriftMax * 2) - _options.DriftMax;
-
-    private void Count(string name) => _tally[name] = _tally.GetValueOrDefault(name) + 1;
-
-    private void Trace(string source, string message)
-    {
-        if (_settings.Trace is { } trace)
-        {
-            trace(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{_loop.Elapsed.TotalMilliseconds, 10:0.000} {source, -8} {message}"
-                )
-            );
-        }
-    }
+    // The host ends and restarts nodes through the lifecycle, so the lifecycle is created first and calls back.
+    private Task RunNodeAsync(SimulatedNode node, SimulatedProcess process) => _host.RunAsync(node, process);
 }

@@ -1,0 +1,124 @@
+using Graft.Consensus;
+
+namespace Graft.Simulation.Nodes;
+
+/// <summary>Sequences of faults that independent random faults rarely produce.</summary>
+internal sealed class FaultSequences(
+    WorldLoop loop,
+    NodeWorldOptions options,
+    RunPhase phase,
+    RandomStreams streams,
+    RunLog log,
+    SimulatedCluster cluster,
+    NodeLifecycle lifecycle,
+    AdminRequests admin,
+    NetworkFaults networkFaults,
+    DiskFaults diskFaults
+)
+{
+    // Makes a node fall behind the other nodes' compacted logs. On return, the node must install a snapshot while
+    // replaying its own log and serving calls, and may crash meanwhile.
+    internal void Overtake(SimulatedNode node)
+    {
+        SeededRandom random = streams.Faults;
+        TimeSpan length = random.Around(TimeSpan.FromSeconds(2));
+        (string, string)[] inboundLinks =
+        [
+            .. cluster.Nodes.Where(other => other != node).Select(other => (other.Name, node.Name)),
+        ];
+        if (random.Chance(400))
+        {
+            lifecycle.End(node, isPowerLost: random.Chance(500), length);
+        }
+        else
+        {
+            // The node can send but not receive, so the next leader may commit this node's entries without its
+            // knowledge.
+            log.Trace(node.Name, $"can't receive from any node for {length.TotalMilliseconds} ms");
+            networkFaults.Cut([.. inboundLinks], length);
+        }
+
+        loop.Root.Start(async () =>
+        {
+            await loop.DelayAsync(length * 0.7);
+            foreach (SimulatedNode other in cluster.Nodes.Where(other => other != node && other.Running is not null))
+            {
+                GraftNode running = other.Running!;
+                other.Process!.Start(() => admin.TakeSnapshotAsync(other, running));
+            }
+
+            await loop.DelayAsync((length * 0.3) + random.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(400)));
+            if (!phase.IsCalm && node is { State: not NodeState.Down, IsRetired: false } && random.Chance(500))
+            {
+                lifecycle.End(node, isPowerLost: random.Chance(700), random.Around(TimeSpan.FromMilliseconds(500)));
+            }
+        });
+    }
+
+    // Isolates several leaders in a row. Each isolated leader's uncommitted entries conflict with those that the next
+    // leader appends at the same indexes.
+    internal void Topple()
+    {
+        SeededRandom random = streams.Faults;
+        int left = random.Next(1, 4);
+        TimeSpan end = loop.Elapsed + TimeSpan.FromSeconds(10);
+        loop.Root.Start(async () =>
+        {
+            SimulatedNode? last = null;
+            while (left > 0 && !phase.IsCalm && loop.Elapsed < end)
+            {
+                if (cluster.Nodes.FirstOrDefault(node => node != last && node.IsLeader) is { } leader)
+                {
+                    // Isolate half of the leaders within 20 ms, so that they may not have committed anything yet.
+                    await loop.DelayAsync(
+                        random.Next(
+                            TimeSpan.Zero,
+                            random.Chance(500) ? TimeSpan.FromMilliseconds(20) : options.ElectionTimeout * 2
+                        )
+                    );
+                    TimeSpan length = random.Next(options.ElectionTimeout, options.ElectionTimeout * 6);
+                    networkFaults.Isolate(leader, length);
+                    if (random.Chance(300))
+                    {
+                        // The leader's entries are then still being written to disk when they must be replaced.
+                        diskFaults.StallDisk(leader, length + random.Next(TimeSpan.Zero, TimeSpan.FromSeconds(1)));
+                    }
+
+                    (last, left) = (leader, left - 1);
+                }
+
+                await loop.DelayAsync(TimeSpan.FromMilliseconds(3));
+            }
+        });
+    }
+
+    // Disrupts the leader during a write. Random faults rarely hit the window between a write and the response.
+    internal void DisturbWrite(SeededRandom random) => loop.Root.Start(() => DisturbWriteAsync(random));
+
+    private async Task DisturbWriteAsync(SeededRandom random)
+    {
+        await loop.DelayAsync(
+            random.Next(TimeSpan.Zero, (options.Network.LatencyMax * 4) + TimeSpan.FromMilliseconds(2))
+        );
+        if (phase.IsCalm || cluster.Leading is not { Running: { } running } leader)
+        {
+            return;
+        }
+
+        streams.Faults = random;
+        switch (random.Next(0, 3))
+        {
+            case 0:
+                leader.Process!.Start(() => admin.TransferAsync(leader, running));
+                break;
+            case 1:
+                networkFaults.Isolate(leader, random.Around(TimeSpan.FromSeconds(1)));
+                break;
+            default:
+                lifecycle.End(leader, isPowerLost: random.Chance(500), random.Around(TimeSpan.FromMilliseconds(500)));
+                break;
+        }
+
+        log.CountFault("WriteDisturbed");
+    }
+}
