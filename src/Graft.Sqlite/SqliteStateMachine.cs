@@ -1,5 +1,6 @@
 using System.Buffers;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -353,8 +354,16 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// that the query need not be serialized.
     /// </summary>
     /// <inheritdoc cref="QueryService.RunAsync(ReaderQuery, CancellationToken)" path="/exception"/>
-    internal async ValueTask<SqlAnswer> QueryLocalAsync(ReaderQuery query, CancellationToken cancellation) =>
-        SqlAnswerCodec.Decode(await _services.Queries.RunAsync(query, cancellation));
+    internal async ValueTask<SqlAnswer> QueryLocalAsync(ReaderQuery query, CancellationToken cancellation)
+    {
+        ValueTask<ReadOnlyMemory<byte>> running;
+        using (InlineWork.EnterOwnCode())
+        {
+            running = _services.Queries.RunAsync(query, cancellation);
+        }
+
+        return SqlAnswerCodec.Decode(await running);
+    }
 
     /// <inheritdoc cref="QueryService.DescribeAsync"/>
     internal ValueTask<SqlDescription> DescribeAsync(

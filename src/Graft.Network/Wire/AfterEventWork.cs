@@ -15,8 +15,11 @@ internal sealed class AfterEventWork
     private IThreadPoolWorkItem? _next;
     private bool _isRunning;
 
-    /// <inheritdoc cref="InlineWork.IsOwnEvent"/>
+    /// <summary>Whether the event is a request or a peer's message, and not a response that a client awaits.</summary>
     internal bool IsOwnEvent { get; set; }
+
+    /// <summary>Whether the event's thread is running work that may call the application, such as an applier.</summary>
+    internal bool MayCallApplication { get; set; }
 
     internal bool TryAdd(IThreadPoolWorkItem work)
     {

@@ -118,7 +118,11 @@ internal sealed class DeferredWork
         }
 
         (IsOpen, IsEvent) = (false, false);
-        work.Execute();
+        using (InlineWork.EnterApplicationCode())
+        {
+            work.Execute();
+        }
+
         (IsOpen, IsEvent) = (true, true);
     }
 }

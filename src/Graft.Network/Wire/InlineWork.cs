@@ -39,10 +39,10 @@ public static class InlineWork
     internal static bool IsServing => _gathered is { IsEvent: true };
 
     /// <summary>
-    /// Whether the current thread is a poller thread whose event only Graft's own code handles, unlike the responses
-    /// that a client receives. Such a thread has a stack of <see cref="LargeStackBytes"/>.
+    /// Whether a poller thread is running Graft's own code for a request or a peer's message. Such code never blocks on
+    /// a task, and the thread has a stack of <see cref="LargeStackBytes"/>.
     /// </summary>
-    internal static bool IsOwnEvent => _afterEvent is { IsOwnEvent: true };
+    internal static bool IsOwnEvent => _afterEvent is { IsOwnEvent: true, MayCallApplication: false };
 
     /// <summary>Whether the current thread has deferred work pending.</summary>
     internal static bool IsWaiting => _gathered is { IsEmpty: false };
@@ -107,6 +107,14 @@ public static class InlineWork
 
     /// <summary>On a poller thread, sets <see cref="IsOwnEvent"/> until <see cref="RunAfterEvent"/> returns.</summary>
     internal static void MarkOwnEvent() => _afterEvent?.IsOwnEvent = true;
+
+    /// <summary>Starts a scope in which <see cref="IsOwnEvent"/> is false.</summary>
+    internal static CodeScope EnterApplicationCode() => new(_afterEvent, mayCallApplication: true);
+
+    /// <summary>
+    /// Suspends <see cref="EnterApplicationCode"/> for a call whose continuations don't reach the application.
+    /// </summary>
+    internal static CodeScope EnterOwnCode() => new(_afterEvent, mayCallApplication: false);
 
     /// <summary>
     /// Defers work that runs application code or SQL until the current thread has finished its connection event.
@@ -176,6 +184,21 @@ public static class InlineWork
     /// thread's next step.
     /// </summary>
     public static void PassOnLong() => _gathered?.PassOnLong();
+
+    /// <summary>A scope that records whose code a poller thread may be running.</summary>
+    internal readonly ref struct CodeScope
+    {
+        private readonly AfterEventWork? _thread;
+        private readonly bool _outer;
+
+        internal CodeScope(AfterEventWork? thread, bool mayCallApplication)
+        {
+            (_thread, _outer) = (thread, thread is { MayCallApplication: true });
+            thread?.MayCallApplication = mayCallApplication;
+        }
+
+        public void Dispose() => _thread?.MayCallApplication = _outer;
+    }
 
     /// <summary>A scope in which the current thread gathers work.</summary>
     public readonly ref struct Gathering

@@ -99,8 +99,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     private ValueTask<int> ReadAsync() =>
         _bytes.ReadAsync(_input.Writer.GetMemory(ReadBytesMin), CancellationToken.None);
 
-    // Keeps reading while a request is waiting, to detect client disconnects. Any work that the request does on this
-    // thread runs first.
+    // Keeps reading while a request is waiting, to detect client disconnects.
     private async Task ReceiveAsync()
     {
         Exception? lost = null;

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>The committed state from which interactive transactions start. Use on the writer thread.</summary>
+/// <summary>The committed state from which interactive transactions start. Use in a job of the writer.</summary>
 internal interface ITransactionSource
 {
     /// <summary>The active rule set.</summary>

@@ -87,11 +87,10 @@ internal sealed class SqliteWorker : IDisposable
     }
 
     /// <summary>
-    /// Runs a client's SQL. If the current thread has read the client's request and has nothing else to do, the work
-    /// and the caller's continuation run on that thread once it has handled the connection event. Waking the worker,
-    /// and then a thread for the response, takes longer than most statements.
+    /// Runs a client's SQL. In <see cref="InlineWork.IsOwnEvent"/>, the work and the caller's continuation run on the
+    /// current thread after the event, unless that thread has other work. Waking the worker, and then a thread for the
+    /// response, takes longer than most statements.
     /// </summary>
-    /// <remarks>The continuation must not reach application code, and the caller must not block on the task.</remarks>
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunForClientAsync(Action work)
     {

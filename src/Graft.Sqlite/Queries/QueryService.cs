@@ -200,8 +200,8 @@ internal sealed class QueryService(
         return result;
     }
 
-    // Runs an action on the reader's thread, and then returns the reader to the pool. Runs nothing if the reader's
-    // generation has just been replaced.
+    // Runs an action as a job of the reader's worker, and then returns the reader to the pool. Runs nothing if the
+    // reader's generation has just been replaced.
     private async ValueTask UseAsync(ReaderPool pool, Reader reader, string? user, Action run)
     {
         // After an unexpected exception, a statement may still be active on the reader. That statement would keep the

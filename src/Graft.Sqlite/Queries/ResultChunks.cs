@@ -32,6 +32,9 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     private bool _isComplete;
     private bool _isAbandoned;
 
+    /// <summary>Whether a chunk has been added before the last one.</summary>
+    internal bool IsLarge => _firstChunk.Task.IsCompleted;
+
     /// <summary>The number of chunks queued in memory.</summary>
     private int InMemory => _ready.Count - _inScratch;
 

@@ -1,5 +1,3 @@
-using Graft.Network;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -52,12 +50,6 @@ internal sealed class StreamingResult(
         finally
         {
             await DisposeAsync();
-
-            // The query may have ended on a thread that serves clients, where application code must not continue.
-            if (InlineWork.IsOwnEvent)
-            {
-                await Task.Yield();
-            }
         }
     }
 

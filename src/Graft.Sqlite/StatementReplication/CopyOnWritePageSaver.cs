@@ -40,7 +40,7 @@ internal sealed unsafe class CopyOnWritePageSaver(SqliteVfs writer, Func<Scratch
     /// <summary>The size of the saved pages in bytes. Thread-safe.</summary>
     internal long SavedBytes => _saved.Bytes;
 
-    /// <summary>Starts a fork at the last commit. Call on the writer thread.</summary>
+    /// <summary>Starts a fork at the last commit. Call in a job of the writer.</summary>
     /// <exception cref="SqliteException">The database is not open for writing.</exception>
     internal void Add(Fork fork)
     {

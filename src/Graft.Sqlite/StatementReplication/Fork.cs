@@ -100,7 +100,7 @@ internal sealed unsafe class Fork : IFork
 
     /// <summary>Resets the fork to the current state of the database.</summary>
     /// <remarks>
-    /// Call on the writer thread, with no transaction open on the writer. The fork's connections must have rolled back
+    /// Call in a job of the writer, with no transaction open there. The fork's connections must have rolled back
     /// and have no running statement. They continue with the new state.
     /// </remarks>
     /// <param name="writer">The writer connection.</param>

@@ -70,7 +70,7 @@ internal sealed class ForkStore : IDisposable
         }
     }
 
-    /// <summary>Creates a fork of the last commit, which takes a few microseconds. Call on the writer thread.</summary>
+    /// <summary>Forks the last commit, which takes a few microseconds. Call in a job of the writer.</summary>
     /// <param name="writer">The writer connection, with no open transaction.</param>
     /// <exception cref="SqliteException">The database is not open.</exception>
     /// <exception cref="InvalidOperationException">A transaction is open.</exception>

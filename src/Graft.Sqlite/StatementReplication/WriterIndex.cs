@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>The WAL index that the writer and all readers share. Use only on the writer thread.</summary>
+/// <summary>The WAL index that the writer and all readers share. Use only in jobs of the writer.</summary>
 /// <param name="main">The writer's handle to the database file.</param>
 internal sealed unsafe class WriterIndex(FileHeader* main) : WalIndex
 {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -19,6 +20,8 @@ internal sealed class OpenTransaction(
 {
     // Longer SQL texts contain inline values, and are not kept for conflict reports.
     private const int KeptTextBytes = 4096;
+
+    private const int InlineResultBytesMax = 64 << 10;
 
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
@@ -260,8 +263,16 @@ internal sealed class OpenTransaction(
             cancellation
         );
 
-        Task RunAsync(ForkedSession fork) =>
-            manager.Workers.RunAsync(() => result = _running!.Run(call, () => fork.Run().Call(call, chunks)));
+        async Task RunAsync(ForkedSession fork)
+        {
+            await manager.Workers.RunAsync(() => result = _running!.Run(call, () => fork.Run().Call(call, chunks)));
+
+            // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
+            if (InlineWork.IsOwnEvent && (result.Length > InlineResultBytesMax || chunks is { IsLarge: true }))
+            {
+                await Task.Yield();
+            }
+        }
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>

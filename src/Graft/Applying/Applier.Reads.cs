@@ -44,6 +44,37 @@ internal sealed partial class Applier
         }
     }
 
+    // Only Graft's SQLite state machine can implement the interface.
+    private static ValueTask<ReadOnlyMemory<byte>> QueryOwnAsync(
+        ILockingStateMachine machine,
+        ReadOnlyMemory<byte> query,
+        PendingRead read
+    )
+    {
+        using (InlineWork.EnterOwnCode())
+        {
+            return machine.QueryAsync(query, read.Deadline, read.Cancellation);
+        }
+    }
+
+    // This thread also sends a served read's response, unless other responses are likely to share the write. A local
+    // read is usually a transaction's call, for which the other running reads wait.
+    private void Complete(PendingRead read, LogIndex applied, ReadOnlyMemory<byte> result)
+    {
+        if (!read.IsServed)
+        {
+            read.TryComplete(applied, result);
+            return;
+        }
+
+        bool isAlone = _queue.Reads == 0 && (_queue.ReadsRunning == 1 || read.Level == ReadConsistencyKind.Local);
+        using (InlineWork.EnterOwnCode())
+        using (isAlone ? InlineWork.Gather() : default)
+        {
+            read.TryComplete(applied, result);
+        }
+    }
+
     private async ValueTask AnswerAsync(PendingRead read)
     {
         // Read the index first: more entries may be applied while the query runs.
@@ -69,15 +100,9 @@ internal sealed partial class Applier
 
             ReadOnlyMemory<byte> result =
                 read.Query is not { } query ? default
-                : _machine is ILockingStateMachine locking
-                    ? await locking.QueryAsync(query, read.Deadline, read.Cancellation)
+                : _machine is ILockingStateMachine locking ? await QueryOwnAsync(locking, query, read)
                 : await _machine.QueryAsync(query, read.Cancellation);
-
-            // This thread sends the response, unless the next reads' responses can share the write.
-            using (read.IsServed && _queue.Reads == 0 ? InlineWork.Gather() : default)
-            {
-                read.TryComplete(applied, result);
-            }
+            Complete(read, applied, result);
         }
         catch (OperationCanceledException canceled)
         {

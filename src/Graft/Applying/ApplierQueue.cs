@@ -27,6 +27,9 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     /// <summary>The number of reads queued for the state machine.</summary>
     internal int Reads => Volatile.Read(ref _readsQueued);
 
+    /// <summary>The approximate number of reads that the state machine is serving.</summary>
+    internal int ReadsRunning => _running.Count;
+
     /// <summary>The maximum number of queued reads.</summary>
     internal int ReadsMax { get; set; } = 10_000;
 

@@ -83,7 +83,7 @@ internal sealed class LockRequest(ulong token, TimeSpan limit, Func<TimeSpan> id
 
     /// <summary>
     /// Waits for <see cref="Granted"/> or <see cref="Applied"/>. Only the transaction may call this method. A served
-    /// transaction resumes on the thread that ran the group's turn, because all other writers wait for it.
+    /// transaction resumes after the group's turn on the same thread if possible, because all writers wait for it.
     /// </summary>
     internal async Task WaitAsync(Task step)
     {

@@ -1,4 +1,5 @@
 using Graft.Network;
+using Graft.Testing;
 
 namespace Graft.Sqlite.Tests;
 
@@ -50,6 +51,48 @@ public sealed class HeldThreadTests
         });
 
         Assert.Equal("1", TestDatabase.Text(query.Result));
+    }
+
+    [Fact]
+    public async Task Application_code_that_an_event_runs_may_block_on_a_query()
+    {
+        await using TestDatabase database = await OpenAsync();
+        byte[] query = SqlWire.Encode(new SqlQuery([new SqlStatement(Read)]));
+        Task<ReadOnlyMemory<byte>>? running = null;
+        var applier = new LongWork(() =>
+        {
+            running = database.Machine.QueryAsync(query, CancellationToken.None).AsTask();
+            Poll.Until(() => running.IsCompleted);
+        });
+
+        await ServeAsync(() =>
+        {
+            using (InlineWork.GatherInEvent())
+            {
+                return new ValueTask<bool>(InlineWork.TryAdd((ILongWork)applier));
+            }
+        });
+
+        Assert.Equal("1", TestDatabase.Text(SqlWire.DecodeAnswer(await running!)));
+    }
+
+    [Fact]
+    public async Task The_caller_of_a_large_result_continues_without_gathering_work()
+    {
+        await using TestDatabase database = await OpenAsync();
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+
+        Served<bool> isGathering = await ServeAsync(async () =>
+        {
+            await transaction.CallAsync(
+                TestDatabase.Request("SELECT zeroblob(100000)"),
+                1 << 20,
+                CancellationToken.None
+            );
+            return InlineWork.IsGathering;
+        });
+
+        Assert.False(isGathering.Result);
     }
 
     [Fact]
@@ -148,6 +191,15 @@ public sealed class HeldThreadTests
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(command!);
         await database.CommitAsync();
         Assert.Null(SqlWire.DecodeAnswer(answers[0]).FirstFailure);
+    }
+
+    private sealed class LongWork(Action run) : ILongWork
+    {
+        public bool IsUrgent => false;
+
+        public void Execute() => run();
+
+        public void PassOn() => throw new InvalidOperationException("The event has no other long work.");
     }
 
     private readonly record struct Served<T>(T Result, bool WasInline);
