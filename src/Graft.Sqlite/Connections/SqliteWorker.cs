@@ -263,7 +263,6 @@ internal sealed class SqliteWorker : IDisposable
                 outcome = Task.FromException(failure);
             }
 
-            WriterHooks.Leave();
             worker.Release(remainder: null);
             using (InlineWork.GatherAfterEvent())
             {

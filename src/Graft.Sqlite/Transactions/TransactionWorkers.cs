@@ -80,6 +80,9 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
         finally
         {
             TemporaryBudget.Current = null;
+
+            // A poller thread may run a query next.
+            WriterHooks.Leave();
         }
     }
 
