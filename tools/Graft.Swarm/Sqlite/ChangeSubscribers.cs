@@ -40,7 +40,7 @@ internal sealed class ChangeSubscribers
         {
             < 50 => Request(Increment),
             < 58 => Request($"{Increment}; REPLACE INTO other VALUES (1, 0); {Increment}"),
-            < 66 => Request($"BEGIN; {Increment}; SAVEPOINT s; {Increment}; ROLLBACK TO s; {Increment}; COMMIT"),
+            < 66 => Request($"{Increment}; BEGIN; {Increment}; ROLLBACK; {Increment}"),
             < 70 => Request($"BEGIN; {Increment}; ROLLBACK"),
 
             // A transaction of several parts.

@@ -72,11 +72,12 @@ internal sealed class EffectsRequests(EffectsStart start, Func<SeededRandom, Rea
         return command;
     }
 
+    // A single request can't use savepoints: those statements would fail, and the change between them would commit.
     private static byte[] RolledBack(SeededRandom random, string change) =>
         random.Next(0, 2) switch
         {
             0 => Request(Table, "BEGIN", change, "ROLLBACK"),
-            1 => Request(Table, "SAVEPOINT s", change, "ROLLBACK TO s", Change(random), "RELEASE s"),
+            1 => Request(Table, "BEGIN", change, "ROLLBACK", Change(random)),
             _ => SqlWire.Encode(new SqlRequest(Statements(Table, change, Failure)) { AllOrNothing = true }),
         };
 
