@@ -132,7 +132,9 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
     /// completes <paramref name="producer"/>.
     /// </summary>
     internal Task WaitForFirstAsync(Task producer) =>
+#pragma warning disable RS0030 // A simulation never waits here.
         waits && !producer.IsCompleted ? Task.WhenAny(producer, _firstChunk.Task) : Task.CompletedTask;
+#pragma warning restore RS0030
 
     /// <summary>
     /// Takes the next chunk. Returns null after the last one, or if the query failed. Only one consumer is allowed.

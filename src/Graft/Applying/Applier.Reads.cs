@@ -51,10 +51,12 @@ internal sealed partial class Applier
         PendingRead read
     )
     {
+#pragma warning disable MA0100 // The scope belongs to this thread, and covers only the start of the query.
         using (InlineWork.EnterOwnCode())
         {
             return machine.QueryAsync(query, read.Deadline, read.Cancellation);
         }
+#pragma warning restore MA0100
     }
 
     // This thread also sends a served read's response, unless other responses are likely to share the write. A local
