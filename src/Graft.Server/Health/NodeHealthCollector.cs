@@ -89,7 +89,11 @@ internal sealed class NodeHealthCollector : IDisposable
     {
         try
         {
-            await _cluster.Node.NotifyMembersAsync(BackupNotification.ToArray(), NotificationTimeout);
+            await _cluster.Node.NotifyMembersAsync(
+                BackupNotification.ToArray(),
+                NotificationTimeout,
+                CancellationToken.None
+            );
         }
         catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {

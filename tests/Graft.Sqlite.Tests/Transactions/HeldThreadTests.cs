@@ -15,7 +15,10 @@ public sealed class HeldThreadTests
     public async Task A_statement_and_the_commit_wait_for_no_other_thread()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
         SqlRequest grow = TestDatabase.Request(Grow, [SqlValue.FromText("b")]);
 
         Served<ReadOnlyMemory<byte>> call = await ServeAsync(() =>
@@ -46,7 +49,7 @@ public sealed class HeldThreadTests
         {
             Task<SqlAnswer> running = QueryAsync(database).AsTask();
             InlineWork.PassOnAfterEvent();
-            Poll.Until(() => running.IsCompleted);
+            Block(running);
             return new ValueTask<SqlAnswer>(running);
         });
 
@@ -62,7 +65,7 @@ public sealed class HeldThreadTests
         var applier = new LongWork(() =>
         {
             running = database.Machine.QueryAsync(query, CancellationToken.None).AsTask();
-            Poll.Until(() => running.IsCompleted);
+            Block(running);
         });
 
         await ServeAsync(() =>
@@ -80,7 +83,10 @@ public sealed class HeldThreadTests
     public async Task The_caller_of_a_large_result_continues_without_gathering_work()
     {
         await using TestDatabase database = await OpenAsync();
-        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(new SqlTransactionOptions());
+        OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
+            new SqlTransactionOptions(),
+            TestContext.Current.CancellationToken
+        );
 
         Served<bool> isGathering = await ServeAsync(async () =>
         {
@@ -145,6 +151,8 @@ public sealed class HeldThreadTests
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES ('a')");
         return database;
     }
+
+    private static void Block(Task running) => Poll.Until(() => running.IsCompleted);
 
     private static ValueTask<SqlAnswer> QueryAsync(TestDatabase database) =>
         database.Machine.QueryLocalAsync(
