@@ -25,6 +25,9 @@ internal sealed class MemoryStore : IArchiveStore
 
     internal int PageObjects { get; init; } = 1000;
 
+    /// <summary>Whether every listing begins with the first object, as on a faulty service.</summary>
+    internal bool IgnoresStart { get; set; }
+
     public Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
         CallAsync("put", name, () => Drops(name) || _objects.TryAdd(name, content.ToArray()) ? PutOutcome.Stored
             : content.Span.SequenceEqual(ReadExisting(name)) ? PutOutcome.Same
@@ -46,7 +49,7 @@ internal sealed class MemoryStore : IArchiveStore
                 .. _objects
                     .Where(each =>
                         each.Key.StartsWith(prefix, StringComparison.Ordinal)
-                        && string.CompareOrdinal(each.Key, after) > 0
+                        && (IgnoresStart || string.CompareOrdinal(each.Key, after) > 0)
                     )
                     .Take(PageObjects + 1)
                     .Select(each => new StoredObject(each.Key, each.Value.Length) { Version = VersionOf(each.Value) }),

@@ -31,7 +31,10 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
             }
 
             // '0' follows '/' in ASCII, so listing after "<cluster>0" skips the remaining objects of the last cluster.
-            after = $"{objects[^1].Name.Split('/')[0]}0";
+            string next = $"{objects[^1].Name.Split('/')[0]}0";
+
+            // A service that ignores the start of a listing would return the same objects forever.
+            after = next != after ? next : throw ArchiveException.IncompleteListing(store.Location);
         }
 
         return found;

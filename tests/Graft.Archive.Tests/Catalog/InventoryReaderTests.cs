@@ -123,6 +123,15 @@ public sealed class InventoryReaderTests : IDisposable
     }
 
     [Fact]
+    public async Task Listing_the_clusters_fails_if_the_storage_repeats_a_page()
+    {
+        PutTail(1, [Sample.Command(1, 1)]);
+        _store.IgnoresStart = true;
+
+        await Assert.ThrowsAsync<ArchiveException>(() => InventoryReader.ListClustersAsync(_store, Sample.Token));
+    }
+
+    [Fact]
     public async Task A_plan_is_read_entry_by_entry_over_objects_that_overlap()
     {
         StoredEntry[] entries =
