@@ -18,7 +18,10 @@ internal static class CallEnd
             return nodeException;
         }
 
-        string text = $"{node.Name}: {failure.Status.Detail}";
+        // gRPC gives no detail for an expired deadline.
+        string text = failure.Status is { StatusCode: StatusCode.DeadlineExceeded, Detail: "" }
+            ? $"{node.Name} did not respond in time."
+            : $"{node.Name}: {failure.Status.Detail}";
         return failure.StatusCode switch
         {
             StatusCode.Unauthenticated or StatusCode.PermissionDenied => new RejectedException(
