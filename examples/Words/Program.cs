@@ -10,6 +10,9 @@ if (args is ["say", .. string[] arguments])
         word.StartsWith("http", StringComparison.Ordinal)
     );
     var options = new GraftGrpcClientOptions();
+
+    // Environment variables can set the options, for example Words_DefaultTimeout=00:01:00.
+    new ConfigurationBuilder().AddEnvironmentVariables("Words_").Build().Bind(options);
     foreach (string node in areNodes[true])
     {
         options.Addresses.Add(new Uri(node));

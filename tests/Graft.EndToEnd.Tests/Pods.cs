@@ -249,7 +249,7 @@ internal sealed partial class Pods : IAsyncDisposable
         string log = PathOf($"command-{_commands.Count}.log");
         Process process = Process.Start(Prepare(pod, spec, command, log))!;
         _commands.Add(process);
-        await process.WaitForExitAsync(Bound);
+        await Poll.UntilAsync(() => process.HasExited, () => $"The command of {log} hangs.\n{Said}");
         Assert.True(process.ExitCode == 0, $"The command of {log} exited with {process.ExitCode}.\n{Said}");
         return await File.ReadAllTextAsync(log, Bound);
     }

@@ -227,7 +227,11 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             UseShellExecute = false,
         };
         start.Environment["GRAFT_PROGRAM"] = GraftCommand.InShell;
-        start.Environment["GRAFT_TIMEOUT"] = CommandTimeout;
+
+        // Bootstrapping waits for three processes to start, and no test expects it to time out.
+        start.Environment["GRAFT_TIMEOUT"] = line.StartsWith("graft bootstrap", StringComparison.Ordinal)
+            ? HangLimit.Argument
+            : CommandTimeout;
         if (File.Exists(PathOn(machine, "/etc/graft/graft.yml")))
         {
             start.Environment["GRAFT_CONFIG"] = PathOn(machine, "/etc/graft/graft.yml");

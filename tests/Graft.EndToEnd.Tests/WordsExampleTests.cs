@@ -71,7 +71,8 @@ public sealed class WordsExampleTests : IDisposable
     {
         await using var caller = ExampleProcess.Start(
             "Words",
-            ["say", .. words, .. nodes.Served.Select(static node => node.OriginalString)]
+            ["say", .. words, .. nodes.Served.Select(static node => node.OriginalString)],
+            ("Words_DefaultTimeout", HangLimit.Duration.ToString("c"))
         );
         return await caller.AssertEndedAsync(0, Bound);
     }
