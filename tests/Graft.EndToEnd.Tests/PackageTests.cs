@@ -37,6 +37,24 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
     }
 
     [Fact]
+    public async Task Trimming_removes_no_release_of_a_lock()
+    {
+        Type("test -s \"$(made archive)\"");
+        await _session.AssertAsync(_bound.Token);
+
+        string[] trimmed = Directory.GetFiles(
+            Path.Join(
+                SourceTree.Root,
+                "artifacts/published/Graft.Cli-linux-x64-build/obj/Graft.Cli/release_linux-x64/linked"
+            ),
+            "*.dll"
+        );
+
+        Assert.Contains("System.Net.Http.dll", trimmed.Select(Path.GetFileName), StringComparer.Ordinal);
+        Assert.Empty(trimmed.SelectMany(LeakedLocks.Find));
+    }
+
+    [Fact]
     public async Task A_debian_package_has_the_command_its_unit_and_completions()
     {
         Type("command -v dpkg-deb && deb=$(made deb) && dpkg-deb -x \"$deb\" . && dpkg-deb -e \"$deb\" control");
