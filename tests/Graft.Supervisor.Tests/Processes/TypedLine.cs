@@ -22,15 +22,17 @@ internal sealed class TypedLine : IDisposable
         listener.Bind(new UnixDomainSocketEndPoint(_socket));
         OpenToAll(_socket);
         listener.Listen();
+
+        // The shell splits $GRAFT only at line feeds, because a path may contain spaces.
         _shell = Process.Start(
-            new ProcessStartInfo("sh", ["-c", line, "sh", .. words])
+            new ProcessStartInfo("sh", ["-c", $"IFS='\n'; {line}", "sh", .. words])
             {
                 WorkingDirectory = directory,
                 UseShellExecute = false,
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
-                Environment = { ["WHO"] = "the client", ["GRAFT"] = $"dotnet {tool} exec {_socket} --" },
+                Environment = { ["WHO"] = "the client", ["GRAFT"] = $"dotnet\n{tool}\nexec\n{_socket}\n--" },
             }
         )!;
         Assert.True(listener.Poll(HangLimit.Duration, SelectMode.SelectRead), "It didn't connect.");
