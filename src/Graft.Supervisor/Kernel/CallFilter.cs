@@ -155,39 +155,55 @@ internal sealed unsafe class CallFilter
     /// </summary>
     internal int Install()
     {
-        const int SetFilter = 1;
+        const int NoNewPrivileges = 38;
+        return Install(SetFilter, static () => Linux.Call(SystemCall.ProcessControl, NoNewPrivileges, 1));
+    }
+
+    /// <summary>Installs a filter with the flags and privileges that the kernel allows.</summary>
+    /// <param name="setFilter">Calls seccomp(2) with these flags. Returns a descriptor or the negated errno.</param>
+    /// <param name="forbidNewPrivileges">Sets no_new_privs.</param>
+    internal static int Install(Func<int, int> setFilter, Action forbidNewPrivileges)
+    {
         const int NewListener = 8;
         const int WaitKillable = 32;
-        const int NoNewPrivileges = 38;
 
+        int flags = NewListener | WaitKillable;
+        int listener = setFilter(flags);
+
+        // Linux before 5.19 lacks WaitKillable, so there a signal interrupts a suspended call. The kernel checks the
+        // flags before the privileges (seccomp_set_mode_filter in kernel/seccomp.c).
+        if (listener == -Linux.Invalid)
+        {
+            flags = NewListener;
+            listener = setFilter(flags);
+        }
+
+        // Set no_new_privs only if needed. A privileged supervisor can leave the flag unset, so that sudo and other
+        // setuid programs keep working in the application.
+        if (listener == -Linux.AccessDenied)
+        {
+            forbidNewPrivileges();
+            listener = setFilter(flags);
+        }
+
+        return listener >= 0
+            ? listener
+            : throw new IOException(
+                "Could not install the seccomp filter that intercepts the application's writes: "
+                    + $"{Linux.Describe(-listener)}. "
+                    + "graft run requires Linux 5.9 or later, and a container must allow seccomp user notifications."
+            );
+    }
+
+    private int SetFilter(int flags)
+    {
+        const int SetModeFilter = 1;
         Span<Instruction> code = CollectionsMarshal.AsSpan(_code);
         fixed (Instruction* start = code)
         {
             var program = new Program { Length = (ushort)code.Length, Code = start };
-            nint listener = Linux.Call(SystemCall.Filter, SetFilter, NewListener | WaitKillable, (nint)(&program));
-
-            // Set no_new_privs only if needed. A privileged supervisor can leave the flag unset, so that sudo and other
-            // setuid programs keep working in the application.
-            if (listener < 0 && Linux.Error == Linux.AccessDenied)
-            {
-                Linux.Call(SystemCall.ProcessControl, NoNewPrivileges, 1);
-                listener = Linux.Call(SystemCall.Filter, SetFilter, NewListener | WaitKillable, (nint)(&program));
-            }
-
-            // Linux before 5.19 lacks WaitKillable, so there a signal interrupts a suspended call.
-            if (listener < 0 && Linux.Error == Linux.Invalid)
-            {
-                listener = Linux.Call(SystemCall.Filter, SetFilter, NewListener, (nint)(&program));
-            }
-
-            return listener >= 0
-                ? (int)listener
-                : throw new IOException(
-                    "Could not install the seccomp filter that intercepts the application's writes: "
-                        + $"{Linux.Describe(Linux.Error)}. "
-                        + "graft run requires Linux 5.9 or later, and a container must allow seccomp user "
-                        + "notifications."
-                );
+            nint listener = Linux.Call(SystemCall.Filter, SetModeFilter, flags, (nint)(&program));
+            return listener >= 0 ? (int)listener : -Linux.Error;
         }
     }
 
