@@ -123,7 +123,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
         lock (_ready)
         {
             _isAbandoned = true;
-            Monitor.Pulse(_ready);
+            WakeReader_NeedsLock();
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
                 if (_ready.TryDequeue(out Chunk chunk))
                 {
                     ReadOnlyMemory<byte> bytes = chunk.Length == 0 ? chunk.Bytes : Read_NeedsLock(chunk);
-                    Monitor.Pulse(_ready);
+                    WakeReader_NeedsLock();
                     return (bytes, chunk.IsLast);
                 }
 
@@ -160,6 +160,15 @@ internal sealed class ResultChunks(Func<ScratchBytes?> newScratch, TimeProvider 
             }
 
             await _signal.WaitAsync();
+        }
+    }
+
+    // The first Pulse makes the runtime allocate a sync block, which a result with only one chunk doesn't need.
+    private void WakeReader_NeedsLock()
+    {
+        if (IsLarge)
+        {
+            Monitor.Pulse(_ready);
         }
     }
 
