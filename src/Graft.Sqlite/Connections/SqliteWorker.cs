@@ -88,14 +88,24 @@ internal sealed class SqliteWorker : IDisposable
 
     /// <summary>
     /// Runs a client's SQL. In <see cref="InlineWork.IsOwnEvent"/>, the work and the caller's continuation run on the
-    /// current thread after the event, unless that thread has other work. Waking the worker, and then a thread for the
-    /// response, takes longer than most statements.
+    /// current thread after the event, unless that thread has other work. Otherwise both run on the
+    /// <see cref="SqlThreads"/>. The worker's own thread runs the work only if those threads or the worker are busy.
     /// </summary>
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunForClientAsync(Action work)
     {
-        ClientJob? job = _thread is not null && InlineWork.IsOwnEvent ? new ClientJob(this, work) : null;
-        return job is not null && InlineWork.TryAddAfterEvent(job) ? job.Task : RunAsync(work);
+        if (_thread is null)
+        {
+            return RunAsync(work);
+        }
+
+        var job = new ClientJob(this, work);
+        if (!InlineWork.IsOwnEvent || !InlineWork.TryAddAfterEvent(job))
+        {
+            job.PassOn();
+        }
+
+        return job.Task;
     }
 
     /// <summary>
@@ -240,13 +250,15 @@ internal sealed class SqliteWorker : IDisposable
 
     private sealed class ClientJob(SqliteWorker worker, Action work) : TaskCompletionSource, ILongWork
     {
+        private bool _wasPassedOn;
+
         public bool IsUrgent => false;
 
         public void Execute()
         {
             if (!worker.TryTake())
             {
-                PassOn();
+                QueueOnWorker();
                 return;
             }
 
@@ -264,13 +276,25 @@ internal sealed class SqliteWorker : IDisposable
             }
 
             worker.Release(remainder: null);
-            using (InlineWork.GatherAfterEvent())
+
+            // Outside an event the continuation may be application code, and responses can share a write.
+            using (_wasPassedOn ? default : InlineWork.GatherAfterEvent())
             {
                 SetFromTask(outcome);
             }
         }
 
         public void PassOn()
+        {
+            bool isFirst = !_wasPassedOn;
+            _wasPassedOn = true;
+            if (!isFirst || !SqlThreads.Shared.TryAdd(this))
+            {
+                QueueOnWorker();
+            }
+        }
+
+        private void QueueOnWorker()
         {
             Task queued;
             try

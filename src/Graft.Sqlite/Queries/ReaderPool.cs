@@ -96,10 +96,10 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         }
 
         using CancellationTokenRegistration registration = cancellation.UnsafeRegister(
-            static (state, token) => ((WaitingQuery)state!).Completion.TrySetCanceled(token),
+            static (state, token) => ((WaitingQuery)state!).Fail(new OperationCanceledException(token)),
             waiting
         );
-        return await waiting.Completion.Task;
+        return await waiting.WaitAsync();
     }
 
     /// <summary>Returns a reader whose transaction has ended.</summary>
@@ -201,7 +201,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
         next?.Adopt(waiting);
         foreach (WaitingQuery query in next is null ? waiting : [])
         {
-            query.Completion.TrySetException(new ObjectDisposedException(nameof(ReaderPool)));
+            query.Fail(new ObjectDisposedException(nameof(ReaderPool)));
         }
 
         foreach (Reader reader in idle)
@@ -351,7 +351,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             {
                 Reader reader = _idle.TryPop(out Reader? idle) ? idle : Open();
                 Begin_NeedsLock(reader, share, next.IsStream);
-                if (!next.Completion.TrySetResult((this, reader)))
+                if (!next.TryAdmit(this, reader))
                 {
                     End_NeedsLock(reader);
                     if (ReusesReaders)
@@ -366,7 +366,7 @@ internal sealed class ReaderPool(Func<Reader> open, int max, TimeProvider time, 
             }
             catch (SqliteException exception)
             {
-                next.Completion.TrySetException(exception);
+                next.Fail(exception);
             }
         }
 

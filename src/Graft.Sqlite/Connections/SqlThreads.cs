@@ -1,0 +1,150 @@
+#pragma warning disable RS0030 // Simulated code never runs on these threads.
+
+using Graft.Network;
+
+namespace Graft.Sqlite;
+
+/// <summary>A few threads with large stacks, which run clients' statements one after another. Thread-safe.</summary>
+/// <remarks>
+/// <para>
+/// Waking a <see cref="SqliteWorker"/> for a statement, and then another thread for the response, costs more CPU time
+/// than most statements. Under load these threads are already awake.
+/// </para>
+/// <para>
+/// A statement or its continuation may run for any length of time. Work that has waited for a whole
+/// <see cref="WaitInterval"/> is therefore passed on to other threads, and while all threads are stuck, no work is
+/// accepted.
+/// </para>
+/// </remarks>
+/// <param name="threadsMax">The number of threads. They start on demand, and never exit.</param>
+/// <param name="time">The clock.</param>
+internal sealed class SqlThreads(int threadsMax, TimeProvider time)
+{
+    internal static readonly TimeSpan WaitInterval = TimeSpan.FromMilliseconds(2);
+
+    private readonly Queue<(ILongWork Work, long QueuedAt)> _queue = new();
+    private ITimer? _timer;
+    private bool _isTimerSet;
+    private bool _isStuck;
+    private long _takenAt;
+    private int _threads;
+    private int _sleeping;
+
+    /// <summary>The threads that all databases of the process share.</summary>
+    internal static SqlThreads Shared { get; } = new(Math.Min(Environment.ProcessorCount, 16), TimeProvider.System);
+
+    /// <summary>Queues work.</summary>
+    /// <returns>False if the caller must schedule the work.</returns>
+    internal bool TryAdd(ILongWork work)
+    {
+        // The context may belong to a simulation, which must control all scheduling.
+        if (SynchronizationContext.Current is not null)
+        {
+            return false;
+        }
+
+        lock (_queue)
+        {
+            if (_isStuck)
+            {
+                return false;
+            }
+
+            _queue.Enqueue((work, time.GetTimestamp()));
+            if (_sleeping > 0)
+            {
+                _sleeping--;
+                Monitor.Pulse(_queue);
+            }
+            else if (!TryStartThread_NeedsLock())
+            {
+                SetTimer_NeedsLock();
+            }
+
+            return true;
+        }
+    }
+
+    private bool TryStartThread_NeedsLock()
+    {
+        if (_threads == threadsMax)
+        {
+            return false;
+        }
+
+        try
+        {
+            new Thread(Run, InlineWork.LargeStackBytes) { IsBackground = true, Name = "graft-sql" }.UnsafeStart();
+            _threads++;
+            return true;
+        }
+        catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
+        {
+            // The process can't create more threads, so the timer passes the work on.
+            return false;
+        }
+    }
+
+    private void SetTimer_NeedsLock()
+    {
+        if (!_isTimerSet)
+        {
+            _isTimerSet = true;
+            _timer ??= NodeTimer.Create(time, static self => ((SqlThreads)self!).PassOnOverdue(), this, isBrief: true);
+            _timer.Change(WaitInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void PassOnOverdue()
+    {
+        List<ILongWork> overdue = [];
+        lock (_queue)
+        {
+            _isTimerSet = false;
+            while (_queue.Count > 0 && time.GetElapsedTime(_queue.Peek().QueuedAt) >= WaitInterval)
+            {
+                overdue.Add(_queue.Dequeue().Work);
+            }
+
+            _isStuck |= overdue.Count > 0 && _sleeping == 0 && time.GetElapsedTime(_takenAt) >= WaitInterval;
+            if (_queue.Count > 0)
+            {
+                SetTimer_NeedsLock();
+            }
+        }
+
+        overdue.ForEach(static work => work.PassOn());
+    }
+
+    private void Run()
+    {
+        ExecutionContext clean = ExecutionContext.Capture()!;
+        while (true)
+        {
+            Take().Execute();
+
+            // A continuation may have left a context on this thread.
+            ExecutionContext.Restore(clean);
+            SynchronizationContext.SetSynchronizationContext(null);
+        }
+    }
+
+    private ILongWork Take()
+    {
+        lock (_queue)
+        {
+            while (true)
+            {
+                _isStuck = false;
+                if (_queue.Count > 0)
+                {
+                    _takenAt = time.GetTimestamp();
+                    return _queue.Dequeue().Work;
+                }
+
+                _sleeping++;
+                Monitor.Wait(_queue);
+            }
+        }
+    }
+}
