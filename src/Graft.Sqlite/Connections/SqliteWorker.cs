@@ -48,6 +48,9 @@ internal sealed class SqliteWorker : IDisposable
     /// <summary>The budget that the thread is charged to; null if the jobs choose their own, or none.</summary>
     internal SqliteMemory? Memory { get; set; }
 
+    /// <summary>The threads that <see cref="RunForClientAsync"/> prefers to the worker's own, if any.</summary>
+    internal QueryThreads? SharedThreads { get; init; }
+
     /// <summary>
     /// Stops the worker after the queued jobs. Waits for the worker thread to exit, unless called from that thread.
     /// </summary>
@@ -88,13 +91,13 @@ internal sealed class SqliteWorker : IDisposable
 
     /// <summary>
     /// Runs a client's SQL. In <see cref="InlineWork.IsOwnEvent"/>, the work and the caller's continuation run on the
-    /// current thread after the event, unless that thread has other work. Otherwise both run on the
-    /// <see cref="SqlThreads"/>. The worker's own thread runs the work only if those threads or the worker are busy.
+    /// current thread after the event, unless that thread has other work. Waking the worker, and then a thread for the
+    /// response, takes longer than most statements.
     /// </summary>
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunForClientAsync(Action work)
     {
-        if (_thread is null)
+        if (_thread is null || (SharedThreads is null && !InlineWork.IsOwnEvent))
         {
             return RunAsync(work);
         }
@@ -288,7 +291,7 @@ internal sealed class SqliteWorker : IDisposable
         {
             bool isFirst = !_wasPassedOn;
             _wasPassedOn = true;
-            if (!isFirst || !SqlThreads.Shared.TryAdd(this))
+            if (!isFirst || worker.SharedThreads?.TryAdd(this) != true)
             {
                 QueueOnWorker();
             }

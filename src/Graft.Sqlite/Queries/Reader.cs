@@ -35,7 +35,7 @@ internal sealed class Reader : IDisposable
         (Connection, Rules, External) = (connection, rules, external);
         Hooks = new ReaderHooks(connection, time);
         Functions = new MeteredFunctions(connection, functions, SqlErrors.Standard, isQuery: true, marksSubtypes: true);
-        Worker = new SqliteWorker("SQLite reader", inline);
+        Worker = new SqliteWorker("SQLite reader", inline) { SharedThreads = QueryThreads.Shared };
         Answer = new SqlAnswerWriter();
         Gate = new StatementGate(connection, SqlErrors.Standard, hidesOwnTables: true);
         try

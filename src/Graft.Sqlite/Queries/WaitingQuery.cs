@@ -29,7 +29,7 @@ internal sealed class WaitingQuery(QueryPrincipal asker, bool isStream, long num
     /// <summary>Waits for a reader. Call only once.</summary>
     internal ValueTask<(ReaderPool Pool, Reader Reader)> WaitAsync() => new(this, _source.Version);
 
-    /// <summary>Resumes the query, on the <see cref="SqlThreads"/> if possible, and never within this call.</summary>
+    /// <summary>Resumes the query, on the <see cref="QueryThreads"/> if possible, and never within this call.</summary>
     /// <returns>False if the wait has already ended.</returns>
     internal bool TryAdmit(ReaderPool pool, Reader reader)
     {
@@ -39,7 +39,7 @@ internal sealed class WaitingQuery(QueryPrincipal asker, bool isStream, long num
         }
 
         _admitted = (pool, reader);
-        if (!SqlThreads.Shared.TryAdd(this))
+        if (!QueryThreads.Shared.TryAdd(this))
         {
             PassOn();
         }

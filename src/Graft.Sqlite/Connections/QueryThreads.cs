@@ -1,24 +1,26 @@
 #pragma warning disable RS0030 // Simulated code never runs on these threads.
 
+using System.Runtime.CompilerServices;
 using Graft.Network;
 
 namespace Graft.Sqlite;
 
-/// <summary>A few threads with large stacks, which run clients' statements one after another. Thread-safe.</summary>
+/// <summary>A few threads with large stacks, which run clients' queries one after another. Thread-safe.</summary>
 /// <remarks>
 /// <para>
-/// Waking a <see cref="SqliteWorker"/> for a statement, and then another thread for the response, costs more CPU time
-/// than most statements. Under load these threads are already awake.
+/// Waking a <see cref="SqliteWorker"/> for a query, and then another thread for the response, costs more CPU time
+/// than most queries. Under load these threads are already awake. Transactions don't use them, because the holder of
+/// the write lock must not wait behind queries.
 /// </para>
 /// <para>
-/// A statement or its continuation may run for any length of time. Work that has waited for a whole
+/// A query or its continuation may run for any length of time. Work that has waited for a whole
 /// <see cref="WaitInterval"/> is therefore passed on to other threads, and while all threads are stuck, no work is
 /// accepted.
 /// </para>
 /// </remarks>
 /// <param name="threadsMax">The number of threads. They start on demand, and never exit.</param>
 /// <param name="time">The clock.</param>
-internal sealed class SqlThreads(int threadsMax, TimeProvider time)
+internal sealed class QueryThreads(int threadsMax, TimeProvider time)
 {
     internal static readonly TimeSpan WaitInterval = TimeSpan.FromMilliseconds(2);
 
@@ -31,7 +33,7 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
     private int _sleeping;
 
     /// <summary>The threads that all databases of the process share.</summary>
-    internal static SqlThreads Shared { get; } = new(Math.Min(Environment.ProcessorCount, 16), TimeProvider.System);
+    internal static QueryThreads Shared { get; } = new(Math.Min(Environment.ProcessorCount, 16), TimeProvider.System);
 
     /// <summary>Queues work.</summary>
     /// <returns>False if the caller must schedule the work.</returns>
@@ -50,7 +52,7 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
                 return false;
             }
 
-            _queue.Enqueue((work, time.GetTimestamp()));
+            long now = time.GetTimestamp();
             if (_sleeping > 0)
             {
                 _sleeping--;
@@ -58,9 +60,15 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
             }
             else if (!TryStartThread_NeedsLock())
             {
+                if (_threads == 0)
+                {
+                    return false;
+                }
+
                 SetTimer_NeedsLock();
             }
 
+            _queue.Enqueue((work, now));
             return true;
         }
     }
@@ -74,13 +82,13 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
 
         try
         {
-            new Thread(Run, InlineWork.LargeStackBytes) { IsBackground = true, Name = "graft-sql" }.UnsafeStart();
+            new Thread(Run, InlineWork.LargeStackBytes) { IsBackground = true, Name = "graft-query" }.UnsafeStart();
             _threads++;
             return true;
         }
         catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
         {
-            // The process can't create more threads, so the timer passes the work on.
+            // The process can't create more threads.
             return false;
         }
     }
@@ -89,9 +97,14 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
     {
         if (!_isTimerSet)
         {
-            _isTimerSet = true;
-            _timer ??= NodeTimer.Create(time, static self => ((SqlThreads)self!).PassOnOverdue(), this, isBrief: true);
+            _timer ??= NodeTimer.Create(
+                time,
+                static self => ((QueryThreads)self!).PassOnOverdue(),
+                this,
+                isBrief: true
+            );
             _timer.Change(WaitInterval, Timeout.InfiniteTimeSpan);
+            _isTimerSet = true;
         }
     }
 
@@ -121,13 +134,17 @@ internal sealed class SqlThreads(int threadsMax, TimeProvider time)
         ExecutionContext clean = ExecutionContext.Capture()!;
         while (true)
         {
-            Take().Execute();
+            RunNext();
 
             // A continuation may have left a context on this thread.
             ExecutionContext.Restore(clean);
             SynchronizationContext.SetSynchronizationContext(null);
         }
     }
+
+    // A separate frame, so that a sleeping thread doesn't keep its last result alive.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RunNext() => Take().Execute();
 
     private ILongWork Take()
     {

@@ -4,15 +4,15 @@ using Graft.Tests.Support;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>Statements share threads, but a slow statement doesn't hold up the others.</summary>
-public sealed class SqlThreadsTests
+/// <summary>Queries share threads, but a slow query doesn't hold up the others.</summary>
+public sealed class QueryThreadsTests
 {
     private readonly VirtualTime _time = new();
 
     [Fact]
     public async Task Queued_work_runs_on_the_same_thread_without_the_context_of_earlier_work()
     {
-        var threads = new SqlThreads(1, _time);
+        var threads = new QueryThreads(1, _time);
         var local = new AsyncLocal<int>();
         (int, SynchronizationContext?) seen = (-1, null);
         var first = new Work(() =>
@@ -32,7 +32,7 @@ public sealed class SqlThreadsTests
     [Fact]
     public async Task Work_goes_elsewhere_for_as_long_as_all_threads_are_blocked()
     {
-        var threads = new SqlThreads(2, _time);
+        var threads = new QueryThreads(2, _time);
         using var release = new ManualResetEventSlim();
         using var started = new CountdownEvent(2);
         Work[] blocked = [new(Block), new(Block)];
@@ -47,7 +47,7 @@ public sealed class SqlThreadsTests
         await Poll.UntilAsync(() => TryAdd(threads, later));
         await Poll.UntilAsync(() => blocked.Append(later).All(static work => work.RanOn is not null));
 
-        Assert.Equal((SqlThreads.WaitInterval, true, null), (_time.Elapsed, waiting.WasPassedOn, waiting.RanOn));
+        Assert.Equal((QueryThreads.WaitInterval, true, null), (_time.Elapsed, waiting.WasPassedOn, waiting.RanOn));
         Assert.False(acceptsWhileBlocked);
 
         void Block()
@@ -58,9 +58,14 @@ public sealed class SqlThreadsTests
     }
 
     [Fact]
-    public async Task More_statements_than_shared_threads_can_run_at_once()
+    public async Task More_queries_than_shared_threads_can_run_at_once()
     {
-        SqliteWorker[] workers = [.. Enumerable.Range(0, 20).Select(static _ => new SqliteWorker("test", false))];
+        SqliteWorker[] workers =
+        [
+            .. Enumerable
+                .Range(0, 20)
+                .Select(static _ => new SqliteWorker("test", inline: false) { SharedThreads = QueryThreads.Shared }),
+        ];
         using CancellationTokenSource limit = HangLimit.Start();
         using var all = new Barrier(workers.Length);
 
@@ -69,13 +74,12 @@ public sealed class SqlThreadsTests
                 CallerContext.Run(() => worker.RunForClientAsync(() => all.SignalAndWait(limit.Token)))
             )
         );
-        await Task.Yield();
         Array.ForEach(workers, static worker => worker.Dispose());
 
         Assert.Equal(1, all.CurrentPhaseNumber);
     }
 
-    private static bool TryAdd(SqlThreads threads, Work work) => CallerContext.Run(() => threads.TryAdd(work));
+    private static bool TryAdd(QueryThreads threads, Work work) => CallerContext.Run(() => threads.TryAdd(work));
 
     private sealed class Work(Action run) : ILongWork
     {
