@@ -206,7 +206,7 @@ public sealed class NodeOptions
     /// <summary>
     /// Gets or sets how long a call waits when too few voters are reachable to elect a leader. The call is then
     /// rejected with a message that lists the missing voters. By default, a call waits until its own timeout expires,
-    /// which gives several nodes time to restart. Must not be negative.
+    /// so it can still succeed if enough voters return in time. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; set; } = TimeSpan.MaxValue;
 
