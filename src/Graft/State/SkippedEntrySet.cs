@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Graft.Consensus;
 
 namespace Graft;
@@ -7,17 +6,16 @@ namespace Graft;
 /// The entries that were skipped in this state because of a skip request in the log (docs/internals/node.md, M14). The
 /// set is replicated, and entries are never removed.
 /// </summary>
-/// <remarks>Snapshot format: count u32, then one index u64 per entry, in ascending order.</remarks>
 internal sealed class SkippedEntrySet
 {
     // Every skip is an operator's decision, so a higher count cannot be legitimate.
     private const int EntriesMax = 65_536;
 
-    private readonly SortedSet<LogIndex> _entries = [];
+    private SortedSet<LogIndex> _entries = [];
 
     internal IReadOnlyCollection<LogIndex> Entries => _entries;
 
-    internal int Size => sizeof(uint) + (_entries.Count * sizeof(ulong));
+    internal int Size => IndexSetCodec.SizeOf(_entries);
 
     internal void Add(LogIndex entry) => _entries.Add(entry);
 
@@ -29,36 +27,8 @@ internal sealed class SkippedEntrySet
 
     internal void Clear() => _entries.Clear();
 
-    internal void Write(Span<byte> into)
-    {
-        BinaryPrimitives.WriteInt32LittleEndian(into, _entries.Count);
-        into = into[sizeof(uint)..];
-        foreach (LogIndex entry in _entries)
-        {
-            BinaryPrimitives.WriteUInt64LittleEndian(into, entry.Value);
-            into = into[sizeof(ulong)..];
-        }
-    }
+    internal void Write(Span<byte> into) => IndexSetCodec.Write(_entries, into);
 
     /// <exception cref="InvalidDataException">The data was not produced by <see cref="Write"/>.</exception>
-    internal void Read(Stream content)
-    {
-        Span<byte> word = stackalloc byte[sizeof(ulong)];
-        content.ReadExactly(word[..sizeof(uint)]);
-        int count = BinaryPrimitives.ReadInt32LittleEndian(word);
-        if (count is < 0 or > EntriesMax)
-        {
-            throw new InvalidDataException(
-                $"The snapshot is invalid: the number of skipped entries must be between 0 and {EntriesMax}, "
-                    + $"but is {count}."
-            );
-        }
-
-        _entries.Clear();
-        while (count-- > 0)
-        {
-            content.ReadExactly(word);
-            _entries.Add(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(word)));
-        }
-    }
+    internal void Read(Stream content) => _entries = IndexSetCodec.Read(content, EntriesMax, "skipped");
 }
