@@ -36,7 +36,7 @@ def freeze_rules(next_version: str) -> None:
     # The golden file of an unreleased set lists the output of ToString(), one property on each line.
     properties = find(f"tests/Graft.Sqlite.Tests/rules-{number}.txt", r"(?s)not released.*?\n\n(.*?)\n\n")[1]
     name = "SqlRules { " + ", ".join(properties.replace(" = ", "_=_").splitlines()) + " }"
-    literal = ' "\n            + "'.join(textwrap.wrap(name, 102)).replace("_=_", " = ")
+    literal = ' "\n            + "'.join(textwrap.wrap(name, 102, break_on_hyphens=False)).replace("_=_", " = ")
     notice = " This set is unreleased and can still change."
     replace(source, "ReleasedAs = null", f'ReleasedAs =\n            "{literal}"')
     replace(source, notice, "")

@@ -150,12 +150,12 @@ public sealed partial class SqliteDatabase
         ArgumentNullException.ThrowIfNull(setting);
         byte[] command = setting.EncodeCommand(value);
         await AgreeBeforeAsync(options.Timeout, cancellation);
-        if (Machine.ClusterSettings is null)
+        if (Machine.ClusterSettings?.Has(setting) != true)
         {
             await CatchUpAsync(cancellation);
         }
 
-        if (Machine.ClusterSettings is not null)
+        if (Machine.ClusterSettings?.Has(setting) == true)
         {
             WriteResult written = await Group.WriteOwnedAsync(command, options, cancellation);
             if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)

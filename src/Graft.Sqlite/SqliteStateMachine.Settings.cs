@@ -121,11 +121,11 @@ public sealed partial class SqliteStateMachine
     internal bool? DropTableCascade =>
         EngineConfig.Current.Rules.DropsWithoutCascade ? _replica?.Settings?.DropTableCascade : null;
 
-    /// <inheritdoc cref="ReplicaServices.ClusterSettings"/>
-    internal ClusterSettings? ClusterSettings => _services.ClusterSettings;
+    /// <summary>The applied value of each setting that the cluster supports; null if none. Thread-safe.</summary>
+    internal ClusterSettings? ClusterSettings => _services.ClusterSettings?.ForRuleSet(SqlRulesVersion);
 
     /// <summary>Whether <see cref="ClusterSetting.WriteTimeLimit"/> is on. Thread-safe.</summary>
-    internal bool HasWriteTimeLimit => ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero;
+    internal bool HasWriteTimeLimit => _services.ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero;
 
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;

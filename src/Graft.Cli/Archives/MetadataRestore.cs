@@ -218,12 +218,14 @@ internal sealed class MetadataRestore
             yield break;
         }
 
-        foreach (ClusterSetting setting in ClusterSetting.All)
+        foreach (ClusterSetting setting in values.Present)
         {
             yield return new(
                 setting.Key,
                 ClusterSetting.Format(values[setting]),
-                ClusterSettingCalls.Of(leader) is { } own ? ClusterSetting.Format(own[setting]) : null,
+                ClusterSettingCalls.Of(leader) is { } own && own.Has(setting)
+                    ? ClusterSetting.Format(own[setting])
+                    : null,
                 ClusterSetting.Format(setting.Initial),
                 setting.EncodeCommand(values[setting])
             );
@@ -281,7 +283,9 @@ internal sealed class MetadataRestore
         {
             if (target.Leader.ReplicatesEffects != true || (webhook.IncludesRows && !isUpgraded))
             {
-                string requirement = webhook.IncludesRows ? ClusterSetting.Requirement : "effects replication";
+                string requirement = webhook.IncludesRows
+                    ? "effects replication, and Graft 0.4.0 or later on all members"
+                    : "effects replication";
                 Report.Omit(Webhooks, $"{webhook.Name} (requires {requirement})");
                 continue;
             }

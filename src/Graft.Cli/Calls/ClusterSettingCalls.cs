@@ -25,8 +25,12 @@ internal static class ClusterSettingCalls
             throw Failure.Usage($"{setting.Key}: expected {setting.Range}, found '{text}'");
         }
 
-        ClusterSettings current = Of(await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation))
-            ?? throw Unsupported(run, setting.Key, $"the setting requires {ClusterSetting.Requirement}");
+        ClusterSettings? current = Of(await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation));
+        if (current?.Has(setting) != true)
+        {
+            throw Unsupported(run, setting.Key, $"the setting requires {setting.Requirement}");
+        }
+
         await WriteAsync(connection, setting.EncodeCommand(value), cancellation);
         (string before, string after) = (ClusterSetting.Format(current[setting]), ClusterSetting.Format(value));
         string effect = value > TimeSpan.Zero ? setting.WhenOn : setting.WhenOff;

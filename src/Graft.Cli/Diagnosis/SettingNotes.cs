@@ -18,7 +18,7 @@ internal static class SettingNotes
         if (nodes.Select(ClusterSettingCalls.Of).FirstOrDefault(static each => each is not null) is { } settings)
         {
             foreach (
-                ClusterSetting off in ClusterSetting.All.Where(each =>
+                ClusterSetting off in settings.Present.Where(each =>
                     settings[each] == TimeSpan.Zero && each.Initial > TimeSpan.Zero
                 )
             )

@@ -11,7 +11,7 @@ internal static class HelpText
     internal const string Tagline = "Graft - SQLite that survives losing a machine.";
 
     private const int Column = 30;
-    private const int Width = 80;
+    internal const int Width = 80;
 
     /// <param name="command">The command to describe.</param>
     /// <param name="parents">The command's ancestors, outermost first, excluding the root.</param>

@@ -80,8 +80,7 @@ internal static class ConfigurationVerb
                 "writes temporarily, and you can't switch back. See graft help replication-modes.",
                 "With changes=on, the cluster retains row changes for 24 hours, up to 1 GiB.",
                 "Setting changes=off discards the retained changes. See graft help row-changes.",
-                "The settings write-time-limit and write-lock limit how long a write and an idle",
-                "transaction may keep other writers waiting. Each takes a duration, or 0 for off.",
+                .. ClusterSetting.All.SelectMany(static each => Words.Wrap(each.Describe(each.Key), HelpText.Width)),
                 "All other settings are specific to each node and are read at startup, so you can",
                 "correct them even if the cluster has no quorum. To change such a setting,",
                 "reconfigure and restart one node at a time.",
@@ -236,7 +235,7 @@ internal static class ConfigurationVerb
                     json.WriteString("Replication", ReplicationModeNames.Of(effects));
                 }
 
-                foreach (ClusterSetting each in settings is null ? [] : ClusterSetting.All)
+                foreach (ClusterSetting each in settings?.Present ?? [])
                 {
                     json.WriteString(
                         string.Concat(

@@ -16,10 +16,29 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         settings is null
             ? null
             : new JsonObject(
-                ClusterSetting.All.Select(each =>
+                settings.Present.Select(each =>
                     KeyValuePair.Create(each.HttpName, (JsonNode?)ClusterSetting.Format(settings[each]))
                 )
             );
+
+    /// <summary>Adds each <see cref="ClusterSetting"/> to this endpoint's schemas in the OpenAPI document.</summary>
+    internal static void AddSchemas(JsonNode document)
+    {
+        JsonNode operation = document["paths"]!["/api/v1/settings"]!["post"]!;
+        JsonNode[] bodies = [operation["requestBody"]!, operation["responses"]!["200"]!];
+        foreach (JsonNode body in bodies)
+        {
+            JsonNode properties = body["content"]!["application/json"]!["schema"]!["properties"]!;
+            foreach (ClusterSetting setting in ClusterSetting.All)
+            {
+                properties[setting.HttpName] = new JsonObject
+                {
+                    ["type"] = "string",
+                    ["description"] = setting.Describe(setting.HttpName),
+                };
+            }
+        }
+    }
 
     internal async Task ChangeAsync(RequestContext exchange)
     {
@@ -101,7 +120,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         }
 
         await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
-        if (database.Machine?.ClusterSettings is null)
+        if (database.Machine?.ClusterSettings?.Has(setting) != true)
         {
             throw new RequestRefusedException(StatusCodes.Status409Conflict, setting.Unsupported);
         }

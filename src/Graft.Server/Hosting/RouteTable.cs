@@ -1,3 +1,6 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -214,7 +217,11 @@ internal static class RouteTable
     private static async Task DescribeAsync(HttpContext context)
     {
         context.Response.ContentType = "application/json; charset=utf-8";
-        await using Stream document = typeof(RouteTable).Assembly.GetManifestResourceStream("openapi.json")!;
-        await document.CopyToAsync(context.Response.Body, context.RequestAborted);
+        await using Stream resource = typeof(RouteTable).Assembly.GetManifestResourceStream("openapi.json")!;
+        JsonNode document = (await JsonNode.ParseAsync(resource, cancellationToken: context.RequestAborted))!;
+        SettingsApi.AddSchemas(document);
+        var format = new JsonWriterOptions { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        await using var json = new Utf8JsonWriter(context.Response.Body, format);
+        document.WriteTo(json);
     }
 }

@@ -64,12 +64,17 @@ internal readonly record struct PortableState(
                 and >= 0
                 and <= ConnectionState.TotalChangesMax,
                 long pragmas
-                and >= 0
-                and <= (long)PragmaFlags.All,
+                and >= 0,
                 long unknown
                 and >= 0
                 and <= (long)CounterFunctions.All,
-            ] => new PortableState(row, count, total, (PragmaFlags)pragmas, (CounterFunctions)unknown),
+            ] when pragmas <= PragmaDefinition.FlagsMax => new PortableState(
+                row,
+                count,
+                total,
+                (PragmaFlags)pragmas,
+                (CounterFunctions)unknown
+            ),
             _ => null,
         };
 

@@ -11,42 +11,60 @@ namespace Graft.Sqlite;
 /// </remarks>
 public sealed class ClusterSetting
 {
-    internal const string Requirement = "effects replication, and Graft 0.4.0 or later on all members";
+    /// <summary>All settings. Storage, the CLI, the HTTP API, their help and the doctor use this table.</summary>
+    internal static readonly IReadOnlyList<ClusterSetting> All =
+    [
+        new(
+            "write-time-limit",
+            since: (RuleSet: 5, Release: "0.4.0"),
+            initial: TimeSpan.FromSeconds(60),
+            max: TimeSpan.FromDays(1),
+            whenOn: "a write is stopped once it has kept other writes waiting for this long",
+            whenOff: "writes are limited by step budgets instead of time"
+        ),
+        new(
+            "write-lock",
+            since: (RuleSet: 5, Release: "0.4.0"),
+            initial: TimeSpan.FromSeconds(5),
+            max: TimeSpan.FromMinutes(10),
+            whenOn: "an idle transaction loses the write lock once it has kept other writers waiting for this long",
+            whenOff: "transactions take no write lock, and can conflict at commit"
+        ),
+    ];
 
-    private ClusterSetting(string key, TimeSpan initial, TimeSpan max, string whenOn, string whenOff) =>
-        (Key, Initial, Max, WhenOn, WhenOff) = (key, initial, max, whenOn, whenOff);
+    private ClusterSetting(
+        string key,
+        (int RuleSet, string Release) since,
+        TimeSpan initial,
+        TimeSpan max,
+        string whenOn,
+        string whenOff
+    )
+    {
+        (Key, FirstRuleSet, Initial, Max, WhenOn, WhenOff) = (key, since.RuleSet, initial, max, whenOn, whenOff);
+        Requirement = $"effects replication, and Graft {since.Release} or later on all members";
+    }
 
     /// <summary>
     /// Gets the setting for how long a write may keep other writes waiting before it is stopped. At zero, writes are
     /// limited by step budgets instead.
     /// </summary>
-    public static ClusterSetting WriteTimeLimit { get; } =
-        new(
-            "write-time-limit",
-            initial: TimeSpan.FromSeconds(60),
-            max: TimeSpan.FromDays(1),
-            whenOn: "a write is stopped once it has kept other writes waiting for this long",
-            whenOff: "writes are limited by step budgets instead of time"
-        );
+    public static ClusterSetting WriteTimeLimit { get; } = Find("write-time-limit")!;
 
     /// <summary>
     /// Gets the setting for how long an idle holder of the write lock may keep other writers waiting. At zero,
     /// all transactions are optimistic.
     /// </summary>
-    public static ClusterSetting WriteLock { get; } =
-        new(
-            "write-lock",
-            initial: TimeSpan.FromSeconds(5),
-            max: TimeSpan.FromMinutes(10),
-            whenOn: "an idle transaction loses the write lock once it has kept other writers waiting for this long",
-            whenOff: "transactions take no write lock, and can conflict at commit"
-        );
+    public static ClusterSetting WriteLock { get; } = Find("write-lock")!;
 
     /// <summary>Gets the name that <c>graft configuration set</c> accepts.</summary>
     public string Key { get; }
 
-    /// <summary>All settings. Storage, the CLI, the HTTP API and the doctor are driven by this list.</summary>
-    internal static IReadOnlyList<ClusterSetting> All { get; } = [WriteTimeLimit, WriteLock];
+    /// <summary>The first SQL rule set that has this setting.</summary>
+    internal int FirstRuleSet { get; }
+
+    /// <summary>What a cluster needs to support this setting, for error messages.</summary>
+    internal string Requirement { get; }
 
     /// <summary>The value in a new cluster.</summary>
     internal TimeSpan Initial { get; }
@@ -71,6 +89,9 @@ public sealed class ClusterSetting
     /// <summary>The error of a cluster that doesn't meet the <see cref="Requirement"/>.</summary>
     internal string Unsupported => $"{Key} can't be set: it requires {Requirement}";
 
+    /// <summary>Returns the help text, given the setting's name in the CLI or in the HTTP API.</summary>
+    internal string Describe(string name) => $"If {name} is a duration, such as 30s, {WhenOn}. If it is 0, {WhenOff}.";
+
     internal static ClusterSetting? Find(string key) => All.FirstOrDefault(each => each.Key == key);
 
     /// <summary>Formats a value in a form that the CLI and the HTTP API both accept.</summary>
@@ -78,12 +99,15 @@ public sealed class ClusterSetting
         string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.###}s");
 
     /// <summary>Decodes the body of a <see cref="SqlCommandKind.Setting"/> command.</summary>
+    /// <remarks>A setting of a later rule set is unknown, so that older releases produce the same error.</remarks>
     /// <exception cref="SqlFormatException">The command is malformed, or the setting is unknown.</exception>
-    internal static (ClusterSetting Setting, TimeSpan Value) ReadCommand(ReadOnlyMemory<byte> body)
+    internal static (ClusterSetting Setting, TimeSpan Value) ReadCommand(ReadOnlyMemory<byte> body, int ruleSet)
     {
         var reader = new SqlByteReader(body);
-        ClusterSetting setting = Find(reader.ReadText("the length of a name"))
-            ?? throw new SqlFormatException("Expected the name of a cluster setting that this release supports.");
+        ClusterSetting setting =
+            Find(reader.ReadText("the length of a name")) is { } found && found.FirstRuleSet <= ruleSet
+                ? found
+                : throw new SqlFormatException("Expected the name of a cluster setting that this release supports.");
         long milliseconds = reader.ReadNumber("a duration", 0, (long)setting.Max.TotalMilliseconds);
         reader.ExpectEnd();
         return (setting, TimeSpan.FromMilliseconds(milliseconds));

@@ -312,7 +312,8 @@ public static class SqlWire
                     : "set retention of row changes",
                 SqlCommandKind.ExpireChanges => "delete expired row changes",
                 SqlCommandKind.Webhooks => "change a webhook or record its progress",
-                SqlCommandKind.Setting when ClusterSetting.ReadCommand(body) is var (setting, value) =>
+                SqlCommandKind.Setting
+                    when ClusterSetting.ReadCommand(body, ruleSet: int.MaxValue) is var (setting, value) =>
                     $"set {setting.Key} to {ClusterSetting.Format(value)}",
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"

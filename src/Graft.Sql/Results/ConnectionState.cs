@@ -66,7 +66,7 @@ internal sealed record ConnectionState
             Future = (ConnectionFuture)(flags & FutureMask),
             IsUnchanged = (flags & UnchangedFlag) != 0,
             MayEnd = (flags & MayEndFlag) != 0,
-            Pragmas = (PragmaFlags)reader.ReadNumber("the pragmas of a connection", 0, (long)PragmaFlags.All),
+            Pragmas = (PragmaFlags)reader.ReadNumber("the pragmas of a connection", 0, PragmaDefinition.FlagsMax),
             LastRowId = reader.ReadInt64("a rowid"),
             Changes = reader.ReadNumber("a count of changes", 0, int.MaxValue),
             TotalChanges = reader.ReadNumber("a total of changes", 0, TotalChangesMax),

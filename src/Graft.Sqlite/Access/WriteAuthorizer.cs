@@ -401,11 +401,14 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     // one of these settings.
     private AuthorizerResult? AuthorizeSetting(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument)
     {
-        PragmaFlags flag = PragmaDefinition.FlagOf(NameText.Fold(NameText.Of(name)));
-        if (!argument.IsEmpty && CanSwitch(flag))
+        if (
+            !argument.IsEmpty
+            && PragmaDefinition.Find(NameText.Fold(NameText.Of(name))) is { } pragma
+            && pragma.CanSwitch(rules.Number, ReplicatesEffects)
+        )
         {
             Traits |= StatementTraits.Pragma | StatementTraits.Switch;
-            Switched = (flag, Pragmas.IsOn(argument));
+            Switched = (pragma.Flag, Pragmas.IsOn(argument));
             return AuthorizerResult.Ignore;
         }
 
@@ -423,16 +426,6 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
 
         return null;
     }
-
-    // Each pragma needs a rule, because a released rule set must keep rejecting the pragmas that were added later.
-    private bool CanSwitch(PragmaFlags flag) =>
-        flag switch
-        {
-            PragmaFlags.RecursiveTriggers => rules.SwitchesRecursiveTriggers,
-            PragmaFlags.LegacyAlterTable => rules.TakesSettings,
-            PragmaFlags.WritableSchema => rules.AddsVirtualTables,
-            _ => false,
-        };
 
     private AuthorizerResult AuthorizeChange(
         AuthorizerAction action,

@@ -47,7 +47,7 @@ internal sealed partial class BatchTransaction
 
     private byte[] ChangeSetting(ReadOnlyMemory<byte> body)
     {
-        (ClusterSetting setting, TimeSpan value) = ClusterSetting.ReadCommand(body);
+        (ClusterSetting setting, TimeSpan value) = ClusterSetting.ReadCommand(body, session.Rules.Number);
         Open();
         var before = ClusterSettings.Parse(session.Setting(ClusterSettings.RowName));
         session.SetSetting(ClusterSettings.RowName, before.With(setting, value).ToText());

@@ -91,7 +91,7 @@ internal sealed partial class BatchTransaction(
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
             return kind == SqlCommandKind.Agree ? Agree(body)
                 : engineConfig.InForce is null ? _executor.RefuseUnread(ReleasedSqlErrors.NoEngineYet)
-                : !session.ReplicatesEffects && EffectsOnlyCommands.WhyNot(kind, body) is { } reason
+                : !session.ReplicatesEffects && EffectsOnlyCommands.WhyNot(kind, body, session.Rules) is { } reason
                     ? _executor.RefuseUnread(reason)
                 : kind == SqlCommandKind.As
                     ? ApplyAs(SqlCommandCodec.ReadAs(body, out ReadOnlyMemory<byte> inner), inner, at)

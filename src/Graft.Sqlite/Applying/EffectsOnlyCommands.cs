@@ -6,7 +6,7 @@ internal static class EffectsOnlyCommands
     /// <summary>Returns the reason to reject a command under statement replication; null if there is none.</summary>
     /// <remarks>Each command is decoded first, because the error for a malformed one takes precedence.</remarks>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
-    internal static string? WhyNot(SqlCommandKind kind, ReadOnlyMemory<byte> body)
+    internal static string? WhyNot(SqlCommandKind kind, ReadOnlyMemory<byte> body, SqlRules rules)
     {
         switch (kind)
         {
@@ -21,7 +21,7 @@ internal static class EffectsOnlyCommands
                 _ = WebhookCodec.ReadChange(body);
                 return ChangeErrors.NeedsEffects;
             case SqlCommandKind.Setting:
-                return ClusterSetting.ReadCommand(body).Setting.Unsupported;
+                return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
             default:
                 return null;
         }

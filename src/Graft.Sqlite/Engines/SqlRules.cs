@@ -99,7 +99,6 @@ internal sealed record SqlRules
         KeepsLongPieces = true,
         MergesByCommand = true,
         PreparesTwice = true,
-        SwitchesRecursiveTriggers = true,
         TellsJournal = true,
         TellsResults = true,
         UndoesWholeStatements = true,
@@ -489,19 +488,13 @@ internal sealed record SqlRules
     public bool TakesCounters { get; init; }
 
     /// <summary>
-    /// <c>PRAGMA recursive_triggers</c> applies to the rest of the request. Rule sets 1 and 2 reject the pragma.
-    /// </summary>
-    public bool SwitchesRecursiveTriggers { get; init; }
-
-    /// <summary>
     /// A request that is too large for one log entry may be sent in parts (<see cref="CommandParts"/>). Rule set 1 has
     /// no such commands.
     /// </summary>
     public bool TakesParts { get; init; }
 
     /// <summary>
-    /// Pragmas that are no-ops here, such as <c>busy_timeout</c>, are accepted, and <c>legacy_alter_table</c> applies
-    /// to the rest of the request. Rule set 1 rejects them.
+    /// Pragmas that are no-ops here, such as <c>busy_timeout</c>, are accepted. Rule set 1 rejects them.
     /// </summary>
     public bool TakesSettings { get; init; }
 
@@ -554,8 +547,18 @@ internal sealed record SqlRules
     /// <summary>Row changes describe renames in full, and webhooks can have size limits and copies of rows.</summary>
     public bool ExtendsRowChanges { get; init; }
 
-    /// <summary>Each <see cref="ClusterSetting"/> can be set, and all members support what it enables.</summary>
+    /// <summary>A command can change a <see cref="ClusterSetting"/>.</summary>
     public bool HasClusterSettings { get; init; }
+
+    /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
+    public string Additions =>
+        string.Join(
+            ' ',
+            PragmaDefinition
+                .All.Where(each => each.FirstRuleSet == Number)
+                .Select(static each => each.Name)
+                .Concat(ClusterSetting.All.Where(each => each.FirstRuleSet == Number).Select(static each => each.Key))
+        );
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>

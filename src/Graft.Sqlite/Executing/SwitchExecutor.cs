@@ -119,11 +119,12 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
             if (agreed is not null)
             {
                 ClusterEngineConfig.Write(copy, agreed);
-                if (Host.Engines.Find(agreed.Value)!.Rules.HasClusterSettings)
+                if (Host.Engines.Find(agreed.Value)!.Rules is { HasClusterSettings: true } rules)
                 {
+                    ClusterSettings initial = Host.InitialSettings.ForRuleSet(rules.Number);
                     copy.Execute(
                         "INSERT INTO _graft_setting(name, value) "
-                            + $"VALUES('{ClusterSettings.RowName}', '{Host.InitialSettings.ToText()}')"
+                            + $"VALUES('{ClusterSettings.RowName}', '{initial.ToText()}')"
                     );
                 }
             }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
 
@@ -58,6 +59,19 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
             wrong
         );
         Assert.Empty(wrong);
+    }
+
+    [Fact]
+    public async Task Each_cluster_setting_is_in_the_request_and_the_response()
+    {
+        JsonNode operation = (await ReadAsync())["paths"]!["/api/v1/settings"]!["post"]!;
+
+        JsonNode[] bodies = [operation["requestBody"]!, operation["responses"]!["200"]!];
+        foreach (JsonNode body in bodies)
+        {
+            JsonNode properties = body["content"]!["application/json"]!["schema"]!["properties"]!;
+            Assert.All(ClusterSetting.All, each => Assert.Equal("string", (string?)properties[each.HttpName]?["type"]));
+        }
     }
 
     private static string PermissionFor(RequiredPermission needs) =>

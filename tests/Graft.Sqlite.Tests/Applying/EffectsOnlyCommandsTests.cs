@@ -14,8 +14,13 @@ public sealed class EffectsOnlyCommandsTests
         ];
         byte[] truncated = [0xFF];
 
-        Assert.All(kinds, kind => Assert.Throws<SqlFormatException>(() => EffectsOnlyCommands.WhyNot(kind, truncated)));
-        Assert.Equal(ChangeErrors.NeedsEffects, EffectsOnlyCommands.WhyNot(SqlCommandKind.ChangeRetention, default));
-        Assert.Null(EffectsOnlyCommands.WhyNot(SqlCommandKind.Statements, truncated));
+        Assert.All(kinds, kind =>
+            Assert.Throws<SqlFormatException>(() => EffectsOnlyCommands.WhyNot(kind, truncated, SqlRules.Newest))
+        );
+        Assert.Equal(
+            ChangeErrors.NeedsEffects,
+            EffectsOnlyCommands.WhyNot(SqlCommandKind.ChangeRetention, default, SqlRules.Newest)
+        );
+        Assert.Null(EffectsOnlyCommands.WhyNot(SqlCommandKind.Statements, truncated, SqlRules.Newest));
     }
 }
