@@ -4,6 +4,7 @@ using Graft.Consensus;
 using Graft.Pages;
 using Graft.Programs;
 using Graft.Sqlite;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -149,6 +150,6 @@ internal sealed record RestoredDatabase(
     {
         await using FileStream file = NewFile.CreatePrivate(path);
         await replay.CopyAsync(file, cancellation);
-        RandomAccess.FlushToDisk(file.SafeFileHandle);
+        FileSync.Flush(file);
     }
 }

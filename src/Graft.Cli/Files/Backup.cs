@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Graft.Network;
 using Graft.Pages;
 using Graft.Sqlite;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -223,7 +224,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 bar.Report(done);
             }
 
-            RandomAccess.FlushToDisk(file.SafeFileHandle);
+            FileSync.Flush(file);
             return (
                 Convert.ToHexStringLower(hash.GetHashAndReset()),
                 NodeHttp.IndexOf(response),

@@ -1,5 +1,6 @@
 using System.Text;
 using Graft.Programs;
+using Graft.Storage;
 using Graft.Supervisor;
 
 namespace Graft.Cli;
@@ -43,9 +44,10 @@ internal static class NewFile
                 isSecret ? OwnerOnly
                 : !OperatingSystem.IsWindows() && followsLink && File.Exists(target) ? File.GetUnixFileMode(target)
                 : WorldReadable;
-            await using (var writer = new StreamWriter(partial, Options(mode)))
+            await using (var file = new FileStream(partial, Options(mode)))
             {
-                await writer.WriteAsync(text);
+                await file.WriteAsync(Encoding.UTF8.GetBytes(text));
+                FileSync.Flush(file);
             }
 
             if (keepsOwner && FindOwnership(target) is { } old)
@@ -55,6 +57,7 @@ internal static class NewFile
             }
 
             File.Move(partial, target, overwrite: true);
+            FileSync.FlushName(target);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

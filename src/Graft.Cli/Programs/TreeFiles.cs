@@ -1,6 +1,7 @@
 using Graft.DatabasePages;
 using Graft.Pages;
 using Graft.Programs;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -58,6 +59,7 @@ internal static class TreeFiles
         }
 
         Directory.Move(Path.Join(partial, root), path);
+        FileSync.FlushName(path);
         return totals;
     }
 
@@ -84,7 +86,7 @@ internal static class TreeFiles
             file.Write(chunk.Span);
         }
 
-        file.Flush(flushToDisk: true);
+        FileSync.Flush(file);
     }
 
     /// <summary>Checks the structure of each database among the items.</summary>

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Storage;
 
 namespace Graft.Cli;
 
@@ -63,7 +64,7 @@ internal static class StateBackup
             await using (FileStream file = NewFile.CreatePrivate(partial))
             {
                 node = await DownloadAsync(run, nodes, connection.Client.Cluster, file, isStale, cancellation);
-                RandomAccess.FlushToDisk(file.SafeFileHandle);
+                FileSync.Flush(file);
             }
 
             BackupInfo backup;
@@ -77,6 +78,7 @@ internal static class StateBackup
             }
 
             File.Move(partial, path, replaces);
+            FileSync.FlushName(path);
             await ConfirmAsync(run, node, connection.Client.Cluster);
             await run.Terminal.Out.WriteAsync(Render(run, path, node, backup, Convert.ToHexStringLower(hash)));
             return 0;

@@ -1,3 +1,5 @@
+using Graft.Storage;
+
 namespace Graft.Pages;
 
 /// <summary>Puts SQLite databases in place where other programs open them.</summary>
@@ -42,6 +44,7 @@ internal static class SqliteFiles
         }
 
         File.Move(draft, path, replaces);
+        FileSync.FlushName(path);
     }
 
     /// <summary>Deletes a database, if it exists, and its sidecar files.</summary>

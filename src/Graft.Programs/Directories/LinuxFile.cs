@@ -1,4 +1,5 @@
 using Graft.DatabasePages;
+using Graft.Storage;
 using Graft.Supervisor;
 using Microsoft.Win32.SafeHandles;
 
@@ -65,7 +66,7 @@ internal sealed class LinuxFile(int descriptor, ulong rootDevice, Func<string> d
         }
     }
 
-    internal void Flush() => RandomAccess.FlushToDisk(_handle);
+    internal void Flush() => FileSync.Flush(_handle, describe());
 
     // .NET reports EFBIG as an argument error.
     private static bool IsFailure(Exception exception) =>

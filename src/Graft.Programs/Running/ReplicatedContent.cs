@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
+using Graft.Storage;
 using Graft.Supervisor;
 using Microsoft.Win32.SafeHandles;
 
@@ -272,7 +273,16 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
         // Fsync the first write of a run, because the boot ID must survive a power failure.
         Directory.CreateDirectory(Path.GetDirectoryName(recordPath)!);
         _record = File.OpenHandle(recordPath, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
-        RandomAccess.Write(_record, record, 0);
-        RandomAccess.FlushToDisk(_record);
+        try
+        {
+            RandomAccess.Write(_record, record, 0);
+            FileSync.Flush(_record, recordPath);
+        }
+        catch (IOException)
+        {
+            _record.Dispose();
+            _record = null;
+            throw;
+        }
     }
 }

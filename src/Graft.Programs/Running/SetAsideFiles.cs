@@ -1,5 +1,6 @@
 using Graft.DatabasePages;
 using Graft.Pages;
+using Graft.Storage;
 
 namespace Graft.Programs;
 
@@ -185,7 +186,7 @@ internal sealed class SetAsideFiles(string home)
             file.Write(buffer, 0, read);
         }
 
-        file.Flush(flushToDisk: true);
+        FileSync.Flush(file);
     }
 
     // Returns the first free name. A name is taken if that file exists, or if the move would overwrite a sidecar file

@@ -1,3 +1,5 @@
+using Graft.Storage;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -63,10 +65,11 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
             File.Copy(source, copyPath + UnfinishedSuffix, overwrite: true);
             using (FileStream copy = File.Open(copyPath + UnfinishedSuffix, FileMode.Open, FileAccess.ReadWrite))
             {
-                copy.Flush(flushToDisk: true);
+                FileSync.Flush(copy);
             }
 
             File.Move(copyPath + UnfinishedSuffix, copyPath, overwrite: true);
+            FileSync.FlushName(copyPath);
             return null;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
