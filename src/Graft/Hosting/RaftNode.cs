@@ -17,6 +17,9 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     private readonly ITypedCodec<TCommand, TResult> _codec;
     private readonly HostedNode _hosted;
 
+    // Looking up the group takes a lock and allocates. The default group is never deleted or replaced.
+    private GraftGroup? _group;
+
     internal RaftNode(JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results, HostedNode hosted)
         : this(new JsonCodec<TCommand, TResult>(commands, results), hosted) { }
 
@@ -60,8 +63,8 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
 
         // Calling WriteAsync would allocate and resume a second async method for each command.
         byte[] bytes = _codec.WriteCommand(command);
-        GraftNode node = await _hosted.UntilUpAsync(cancellation);
-        return _codec.ReadResult(await node.Group().WriteCheckedAsync(bytes, cancellation));
+        GraftGroup group = _group ??= (await _hosted.UntilUpAsync(cancellation)).Group();
+        return _codec.ReadResult(await group.WriteCheckedAsync(bytes, cancellation));
     }
 
     /// <inheritdoc/>
@@ -69,8 +72,8 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     {
         CallerContext.Leave();
         byte[] bytes = _codec.WriteCommand(command);
-        GraftNode node = await _hosted.UntilUpAsync(cancellation);
-        WriteResult written = await node.Group().WriteCheckedAsync(bytes, cancellation);
+        GraftGroup group = _group ??= (await _hosted.UntilUpAsync(cancellation)).Group();
+        WriteResult written = await group.WriteCheckedAsync(bytes, cancellation);
         return new WriteResult<TResult>(written.Index, _codec.ReadResult(written));
     }
 

@@ -12,6 +12,7 @@ internal sealed class JsonCodec<TCommand, TResult>(
 ) : ITypedCodec<TCommand, TResult>
 {
     private readonly CommandCodec<TCommand> _commands = new(commands) { Partial = warn };
+    private readonly bool _hasIntegerResults = JsonInteger.IsPlain(results);
 
     public bool RequiresMarker => false;
 
@@ -22,10 +23,21 @@ internal sealed class JsonCodec<TCommand, TResult>(
     public bool TryReadCommitted(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out TCommand? command) =>
         _commands.TryReadCommitted(bytes, out command);
 
-    public byte[] WriteResult(TResult result) => JsonSerializer.SerializeToUtf8Bytes(result, results);
+    public byte[] WriteResult(TResult result) =>
+        result switch
+        {
+            int number when _hasIntegerResults => JsonInteger.Format(number),
+            long number when _hasIntegerResults => JsonInteger.Format(number),
+            _ => JsonSerializer.SerializeToUtf8Bytes(result, results),
+        };
 
     public TResult ReadResult(in WriteResult written)
     {
+        if (_hasIntegerResults && JsonInteger.TryParse(written.Answer.Span, out TResult number))
+        {
+            return number;
+        }
+
         if (written.Answer.Span.SequenceEqual(TypedAnswer.NotUnderstood.Span))
         {
             // The command was proposed by a version that didn't validate commands. Deserializing this marker would

@@ -62,26 +62,25 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
                 continue;
             }
 
-            string name = path.Length == 0 ? $"{actual.Name}.{member.Name}" : $"{path}.{member.Name}";
             if (value is null && member.IsNeeded)
             {
-                return $"{name} is null, but is declared as non-nullable {member.Type.Name}. "
+                return $"{NameOf(member)} is null, but is declared as non-nullable {member.Type.Name}. "
                     + $"Assign a value, or declare the member as {member.Type.Name}? if null is valid.";
             }
 
             if (member.IsUnread && back is not null && !IsSame(value, member.Get(back), member.Type))
             {
                 return member.IsField
-                    ? $"{name} is a field, and fields are not serialized. Make it a property or add "
+                    ? $"{NameOf(member)} is a field, and fields are not serialized. Make it a property or add "
                         + "[JsonInclude], or add [JsonIgnore] if the value is not needed."
-                    : $"{name} has no public setter, so its value is lost on deserialization. Add a public "
+                    : $"{NameOf(member)} has no public setter, so its value is lost on deserialization. Add a public "
                         + "setter (\"init\" is enough), or add [JsonIgnore] if the value is not needed.";
             }
 
             if (
                 value is not null
                 && member.Child is { } child
-                && Find(value, back is null ? null : member.Get(back), child, name) is { } lost
+                && Find(value, back is null ? null : member.Get(back), child, NameOf(member)) is { } lost
             )
             {
                 return lost;
@@ -89,6 +88,8 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
         }
 
         return null;
+
+        string NameOf(JsonMember member) => $"{(path.Length == 0 ? actual.Name : path)}.{member.Name}";
     }
 
     private string? FindWithin(object sent, object? read, JsonContract element, string path)
