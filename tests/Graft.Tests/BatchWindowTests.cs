@@ -86,6 +86,27 @@ public sealed class BatchWindowTests
         );
 
     [Fact]
+    public void With_long_commits_a_queued_write_is_proposed_after_5_ms_although_no_node_has_the_last_batch() =>
+        Play(
+            async (cluster, sent) =>
+            {
+                SlowDown(cluster, leader: 20, followers: 20);
+                for (int i = 0; i < 5; i++)
+                {
+                    await cluster.Leader.WriteAsync("they learn");
+                }
+
+                sent.Appends.Clear();
+                Task first = cluster.Leader.WriteAsync("first");
+                await cluster.DelayAsync(1);
+                Task second = cluster.Leader.WriteAsync("second");
+                await Task.WhenAll(first, second);
+
+                Assert.InRange(sent.TimeBetween(0, 1), Patience, Patience * 1.5);
+            }
+        );
+
+    [Fact]
     public void Commit_latency_is_measured_under_continuous_writes() =>
         Play(
             async (cluster, sent) =>

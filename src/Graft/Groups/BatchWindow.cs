@@ -40,6 +40,13 @@ internal sealed class BatchWindow(RaftCore core)
     /// <summary>The time at which the next batch is sent regardless, or Never if no batch is in flight.</summary>
     internal Instant OpensAt => _isBusy ? ProposedAt + MaxDelay : Instant.Never;
 
+    /// <summary>Returns the time at which the group needs a turn to send the next batch.</summary>
+    /// <remarks>
+    /// While commits are slow, each new write starts a turn, so only the writes that are already queued need a timer.
+    /// Otherwise a busy node would run an extra turn for every batch of every group.
+    /// </remarks>
+    internal Instant NextDeadline(bool hasQueued) => hasQueued || IsTurnExpectedSoon ? OpensAt : Instant.Never;
+
     /// <summary>Whether the next batch may be sent.</summary>
     internal bool IsOpen(Instant now)
     {

@@ -74,7 +74,10 @@ internal sealed class WriteProposer
 
     /// <summary>The earliest time at which a write may expire or the next batch is due.</summary>
     internal Instant NextDeadline =>
-        Instant.Earlier(Instant.Earlier(_expiresAt, _window.OpensAt), Pipeline?.NextDeadline ?? Instant.Never);
+        Instant.Earlier(
+            Instant.Earlier(_expiresAt, _window.NextDeadline(Pipeline is not null || _arrived.Count + _held.Count > 0)),
+            Pipeline?.NextDeadline ?? Instant.Never
+        );
 
     /// <summary>Whether writes can make progress, and nothing else will trigger the next turn.</summary>
     internal bool WantsTurn => _intake.WantsTurn || Pipeline is { WantsTurn: true };
