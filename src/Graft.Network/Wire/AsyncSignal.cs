@@ -34,6 +34,9 @@ public sealed class AsyncSignal : IValueTaskSource, ILongWork
     /// <summary>The kind of work that the loop does between waits.</summary>
     public LoopWork Work { get; init; }
 
+    /// <summary>Lets a loop with long work join a <see cref="LoopBatch"/>. Must be null in a simulation.</summary>
+    internal LoopPace? Pace { get; init; }
+
     /// <summary>
     /// Whether the loop is running inline on a borrowed thread that has other work to do (see
     /// <see cref="InlineWork"/>).

@@ -4,9 +4,14 @@ namespace Graft.Network;
 internal sealed class DeferredWork
 {
     // The maximum number of short items to run inline. Further items go to other threads, which can use idle cores.
-    private const int DoneHereMax = 64;
+    // The limit covers several turns for each of many groups, because groups that are split up stop sharing frames.
+    private const int DoneHereMax = 512;
+
+    // The maximum length of a chain of items that trigger each other, so that a busy group can't keep the thread.
+    private const int RoundsMax = 64;
 
     private int _done;
+    private int _rounds;
 
     internal bool IsOpen { get; set; }
 
@@ -49,7 +54,7 @@ internal sealed class DeferredWork
     /// <summary>Stops gathering and hands any remaining work to other threads.</summary>
     internal void End()
     {
-        (IsOpen, IsEvent, _done) = (false, false, 0);
+        (IsOpen, IsEvent, _done, _rounds) = (false, false, 0, 0);
         PassOnLong();
         while (Short.TryDequeue(out IThreadPoolWorkItem? work))
         {
@@ -57,8 +62,20 @@ internal sealed class DeferredWork
         }
     }
 
+    internal void PassOnUrgent()
+    {
+        for (int i = Long.Count - 1; i >= 0; i--)
+        {
+            if (Long[i].IsUrgent)
+            {
+                Take(i).PassOn();
+            }
+        }
+    }
+
     internal void PassOnLong()
     {
+        LoopBatch.Combine(Long);
         foreach (ILongWork work in Long)
         {
             work.PassOn();
@@ -69,26 +86,32 @@ internal sealed class DeferredWork
 
     private void DoShort()
     {
-        while (Short.TryDequeue(out IThreadPoolWorkItem? work))
+        while (Short.Count > 0)
         {
-            if (_done++ < DoneHereMax)
+            bool mayRunHere = _rounds++ < RoundsMax;
+            for (int left = Short.Count; left > 0 && Short.TryDequeue(out IThreadPoolWorkItem? work); left--)
             {
-                work.Execute();
-            }
-            else
-            {
-                NodeThreads.Post(work);
+                if (mayRunHere && _done++ < DoneHereMax)
+                {
+                    work.Execute();
+                }
+                else
+                {
+                    NodeThreads.Post(work);
+                }
             }
         }
     }
 
     // Runs one long item inline. An urgent item, which other nodes are waiting for, goes first and is followed by one
-    // more item. The remaining items go to other threads.
+    // more item, unless that is a batch: many groups must not wait for the disk. The remaining items go to other
+    // threads.
     private void DoLong()
     {
+        LoopBatch.Combine(Long);
         int urgent = Long.FindIndex(static work => work.IsUrgent);
         ILongWork first = Take(urgent < 0 ? Long.Count - 1 : urgent);
-        ILongWork? second = urgent >= 0 && Long.Count > 0 ? Take(Long.Count - 1) : null;
+        ILongWork? second = urgent >= 0 && Long.Count > 0 && Long[^1] is not LoopBatch ? Take(Long.Count - 1) : null;
         PassOnLong();
         Do(first);
         DoShort();

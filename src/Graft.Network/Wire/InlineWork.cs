@@ -185,6 +185,9 @@ public static class InlineWork
     /// </summary>
     public static void PassOnLong() => _gathered?.PassOnLong();
 
+    /// <summary>Like <see cref="PassOnLong"/>, but only for the log writes gathered so far.</summary>
+    internal static void PassOnUrgent() => _gathered?.PassOnUrgent();
+
     /// <summary>A scope that records whose code a poller thread may be running.</summary>
     internal readonly ref struct CodeScope
     {

@@ -32,6 +32,12 @@ public sealed class BatchWriter
     // wakes a thread itself takes up to 1 µs.
     private const int InlineCompletionsMax = 32;
 
+    // Within LogWriterOptions.Tell, a completion only queues its work on this thread, so more of them can run inline.
+    private const int WrappedCompletionsMax = 256;
+
+    // The number of completions from which running their work together is worth delaying the next fsync.
+    private const int WrappedCompletionsMin = 4;
+
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(1);
 
     private readonly WriteAheadLog _log;
@@ -80,7 +86,7 @@ public sealed class BatchWriter
         ArgumentNullException.ThrowIfNull(time);
         (_log, _options, _time, _notifier) = (log, options, time, notifier);
         _lastSpaceCheck = time.GetTimestamp();
-        _notifyDurable = NotifyDurable;
+        _notifyDurable = () => NotifyDurable(WrappedCompletionsMax);
     }
 
     /// <summary>
@@ -187,7 +193,15 @@ public sealed class BatchWriter
         _isOpenToOthers = _takesOthers;
 
         // Complete the previous batch now, because Flush will block this thread.
-        NotifyDurable();
+        if (_durable.Count >= WrappedCompletionsMin && _options.Tell is { } tell)
+        {
+            tell(_notifyDurable);
+        }
+        else
+        {
+            NotifyDurable();
+        }
+
         return true;
     }
 
@@ -436,12 +450,12 @@ public sealed class BatchWriter
 
     // Runs the completions of durable writes. Follow-up writes from the first ones join the next batch while the rest
     // are being notified.
-    private void NotifyDurable()
+    private void NotifyDurable(int inlineMax = InlineCompletionsMax)
     {
         ReadOnlySpan<(LogWrite Write, ILogCompletion Completion)> durable = CollectionsMarshal.AsSpan(_durable);
         int atOnce =
             _notifier is null ? durable.Length
-            : _notifier.IsIdle ? Math.Min(durable.Length, InlineCompletionsMax)
+            : _notifier.IsIdle ? Math.Min(durable.Length, inlineMax)
             : 0;
         foreach ((LogWrite write, ILogCompletion completion) in durable[..atOnce])
         {

@@ -18,7 +18,8 @@ public sealed record LogWriterOptions
 
     /// <summary>
     /// An optional wrapper around the callback that runs the completions of durable writes. The wrapper must invoke the
-    /// callback, and is used only when nothing is staged for the next batch. If null, the callback is invoked directly.
+    /// callback, and is used when nothing is staged for the next batch, or when several writes complete together. If
+    /// null, the callback is invoked directly.
     /// </summary>
     public Action<Action>? Tell { get; init; }
 

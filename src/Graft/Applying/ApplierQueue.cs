@@ -10,7 +10,11 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly AsyncSignal _signal = new() { Work = LoopWork.Long };
+    private readonly AsyncSignal _signal = new()
+    {
+        Work = LoopWork.Long,
+        Pace = deadlines?.Time is SuspendAwareTime real ? new LoopPace(real) : null,
+    };
     private readonly Queue<object> _requests = new();
 
     // Reads that the state machine is currently serving.

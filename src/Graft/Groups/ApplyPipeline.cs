@@ -375,7 +375,7 @@ internal sealed class ApplyPipeline
         if (_core.Role == Role.Leader)
         {
             // Clients are waiting for these results, so don't queue the work after the fsync of their next writes.
-            InlineWork.PassOnLong();
+            InlineWork.PassOnUrgent();
         }
 
         _applier.Submit(work);

@@ -72,7 +72,7 @@ internal sealed class CallerResumer(DeadlineQueue deadlines, Action<IThreadPoolW
             Enlist_NeedsLock(group);
         }
 
-        if (isFirst && !InlineWork.TryAddAfterEvent(this))
+        if (isFirst && !LoopBatch.TryAddFollowUp(this) && !InlineWork.TryAddAfterEvent(this))
         {
             post(this);
         }

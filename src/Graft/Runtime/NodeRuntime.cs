@@ -428,8 +428,8 @@ internal sealed partial class NodeRuntime : INodeFailure
         }
     }
 
-    // The log's thread is idle at this point and can run follow-up work inline, but the next write may arrive at any
-    // time.
+    // The log's thread runs the groups' turns inline, so that their messages share frames. It must not run long work,
+    // because the next write may already be waiting.
     private static void NotifyDurable(Action notify)
     {
         using (InlineWork.Gather())

@@ -104,10 +104,10 @@ public sealed class InlineWorkTests
         });
 
     [Fact]
-    public void Beyond_64_pieces_of_short_work_the_thread_pool_does_the_rest() =>
+    public void Beyond_512_pieces_of_short_work_the_thread_pool_does_the_rest() =>
         OnThread(() =>
         {
-            const int Pieces = 100;
+            const int Pieces = 600;
             var threads = new ConcurrentQueue<int>();
             using var all = new CountdownEvent(Pieces);
 
@@ -127,11 +127,38 @@ public sealed class InlineWorkTests
             }
 
             Assert.True(all.Wait(Patience, TestContext.Current.CancellationToken));
-            Assert.Equal(64, threads.Count(thread => thread == Environment.CurrentManagedThreadId));
+            Assert.Equal(512, threads.Count(thread => thread == Environment.CurrentManagedThreadId));
+        });
+
+    [Fact]
+    public void Work_that_keeps_triggering_itself_leaves_the_thread_after_64_runs() =>
+        OnThread(() =>
+        {
+            int runsHere = 0;
+            using var left = new SemaphoreSlim(0);
+            void Run()
+            {
+                if (InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(Run)))
+                {
+                    runsHere++;
+                }
+                else
+                {
+                    left.Release();
+                }
+            }
+
+            using (InlineWork.Gather())
+            {
+                InlineWork.TryAdd((IThreadPoolWorkItem)new Piece(Run));
+            }
+
+            Assert.True(left.Wait(Patience, TestContext.Current.CancellationToken));
+            Assert.Equal(64, runsHere);
         });
 
     // Uses a dedicated thread without the test's context. A pool thread might run the work that is queued to the pool.
-    private static void OnThread(Action test)
+    internal static void OnThread(Action test)
     {
         Exception? failure = null;
         var thread = new Thread(() => failure = Record.Exception(test)) { IsBackground = true };
@@ -140,7 +167,7 @@ public sealed class InlineWorkTests
         Assert.Null(failure);
     }
 
-    private sealed class Piece(Action work, bool isUrgent = false) : ILongWork
+    internal sealed class Piece(Action work, bool isUrgent = false) : ILongWork
     {
         public bool IsUrgent => isUrgent;
 
