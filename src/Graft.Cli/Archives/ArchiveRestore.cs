@@ -27,8 +27,9 @@ internal sealed class ArchiveRestore
     private readonly Option<string?> _to = new("--to")
     {
         Description =
-            "Write the restored data to this path instead of the cluster. Specify a new path for an archive, or an "
-            + "empty data directory for a backup of a custom state machine",
+            "Write the restored data to this path instead of the cluster. When restoring from an archive, specify "
+            + "a path that doesn't exist yet. When restoring a backup of a custom state machine, specify an empty "
+            + "data directory",
         HelpName = "path",
     };
 
@@ -53,7 +54,7 @@ internal sealed class ArchiveRestore
     {
         Description =
             "Which of an archive's users and tokens a cluster without accounts receives: newest (the default), "
-            + "restore-point, which includes tokens that were revoked later, or none",
+            + "restore-point or none. With restore-point, tokens that were revoked after that point work again",
         HelpName = "which",
     };
 
