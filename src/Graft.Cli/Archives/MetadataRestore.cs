@@ -228,7 +228,10 @@ internal sealed class MetadataRestore
                     : null,
                 ClusterSetting.Format(setting.Initial),
                 setting.EncodeCommand(values[setting])
-            );
+            )
+            {
+                IfUnsupported = ClusterSetting.Format(TimeSpan.Zero),
+            };
         }
     }
 
@@ -239,7 +242,7 @@ internal sealed class MetadataRestore
         foreach (ArchivedSetting setting in ListSettings(archived, target.Leader))
         {
             string text = $"{setting.Key}={setting.Value}";
-            if (setting.Value == (setting.Current ?? setting.Default))
+            if (setting.Value == (setting.Current ?? setting.IfUnsupported))
             {
                 restored.AddRange(setting.Value == setting.Default ? [] : [text]);
             }
@@ -312,5 +315,9 @@ internal sealed class MetadataRestore
     }
 
     /// <summary>An archived value, and the cluster's current one (null if the setting is unsupported).</summary>
-    private sealed record ArchivedSetting(string Key, string Value, string? Current, string Default, byte[] Command);
+    private sealed record ArchivedSetting(string Key, string Value, string? Current, string Default, byte[] Command)
+    {
+        /// <summary>The value that is in effect in a cluster that doesn't support the setting.</summary>
+        internal string IfUnsupported { get; init; } = Default;
+    }
 }

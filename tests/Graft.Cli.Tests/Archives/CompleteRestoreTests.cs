@@ -309,6 +309,19 @@ public sealed class CompleteRestoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_setting_that_the_cluster_does_not_support_is_reported_unless_it_was_off()
+    {
+        await LoseClusterAsync();
+        await using GraftServer server = await StartAsync("new", archive: null, ReplicationMode.Statements);
+
+        string plan = await RunAsync(server, "restore", _archive, "--dry-run");
+
+        Assert.Contains("write-lock=5s (the cluster doesn't support it)", plan, StringComparison.Ordinal);
+        Assert.DoesNotContain("write-time-limit=0s (", plan, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_small_learner_causes_only_a_warning()
     {
         var output = new TestTerminal();
@@ -402,7 +415,11 @@ public sealed class CompleteRestoreTests : IDisposable
     private async Task<string> RunAsync(GraftServer server, params string[] typed) =>
         (await ExpectAsync(server, 0, typed)).Out;
 
-    private Task<GraftServer> StartAsync(string name, string? archive) =>
+    private Task<GraftServer> StartAsync(
+        string name,
+        string? archive,
+        ReplicationMode mode = ReplicationMode.Effects
+    ) =>
         GraftServer.StartAsync(
             new ServerOptions
             {
@@ -411,6 +428,7 @@ public sealed class CompleteRestoreTests : IDisposable
                 Found = true,
                 SecretFile = Secret,
                 Archive = archive,
+                Replication = mode,
                 WebhookHosts = { "127.0.0.1" },
                 DefaultTimeout = Testing.HangLimit.Duration,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
