@@ -76,6 +76,11 @@ internal sealed class DeferredWork
     internal void PassOnLong()
     {
         LoopBatch.Combine(Long);
+        PassOnEach();
+    }
+
+    private void PassOnEach()
+    {
         foreach (ILongWork work in Long)
         {
             work.PassOn();
@@ -112,11 +117,13 @@ internal sealed class DeferredWork
         int urgent = Long.FindIndex(static work => work.IsUrgent);
         ILongWork first = Take(urgent < 0 ? Long.Count - 1 : urgent);
         ILongWork? second = urgent >= 0 && Long.Count > 0 && Long[^1] is not LoopBatch ? Take(Long.Count - 1) : null;
-        PassOnLong();
+        PassOnEach();
         Do(first);
         DoShort();
         if (second is not null)
         {
+            // This item may block, so the work that the log write has triggered must not wait for it.
+            PassOnLong();
             Do(second);
         }
     }

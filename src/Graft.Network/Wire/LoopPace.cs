@@ -8,10 +8,13 @@ internal sealed class LoopPace(TimeProvider time)
     /// <summary>The number of batches that a slow loop stays out of before it is measured again.</summary>
     internal const int BatchesSkipped = 64;
 
+    // A loop counts as slow if fewer quick runs than this lie between two slow ones.
+    private const int RecentRuns = 4;
+
     /// <summary>A loop that runs for longer gains more from its own thread than the handoff costs.</summary>
     internal static readonly TimeSpan QuickMax = TimeSpan.FromMicroseconds(250);
 
-    private bool _wasSlow;
+    private int _runsSinceSlow = RecentRuns;
     private int _toSkip;
 
     internal TimeProvider Time => time;
@@ -33,7 +36,7 @@ internal sealed class LoopPace(TimeProvider time)
     {
         // A single slow run is usually caused by preemption or a garbage collection.
         bool isSlow = taken > QuickMax;
-        _toSkip = isSlow && _wasSlow ? BatchesSkipped : 0;
-        _wasSlow = isSlow;
+        _toSkip = isSlow && _runsSinceSlow < RecentRuns ? BatchesSkipped : 0;
+        _runsSinceSlow = isSlow ? 0 : Math.Min(_runsSinceSlow + 1, RecentRuns);
     }
 }

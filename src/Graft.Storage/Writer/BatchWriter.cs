@@ -195,7 +195,10 @@ public sealed class BatchWriter
         // Complete the previous batch now, because Flush will block this thread.
         if (_durable.Count >= WrappedCompletionsMin && _options.Tell is { } tell)
         {
+            // The wrapper may run the groups' turns, which must not count as disk latency.
+            long paused = _options.Watch?.Begin() ?? 0;
             tell(_notifyDurable);
+            _begun += (_options.Watch?.Begin() ?? 0) - paused;
         }
         else
         {

@@ -60,6 +60,36 @@ public sealed class LoopBatchTests
         });
 
     [Fact]
+    public void A_loop_that_a_log_write_wakes_does_not_wait_for_a_blocked_loop() =>
+        OnThread(() =>
+        {
+            (AsyncSignal blocked, AsyncSignal woken) = (Loop("blocked", () => AwaitRuns(1)), Loop("woken"));
+
+            using (InlineWork.ServeEvent())
+            using (InlineWork.GatherInEvent())
+            {
+                InlineWork.TryAdd((ILongWork)new Piece(woken.Set, isUrgent: true));
+                blocked.Set();
+            }
+
+            Assert.Equal(["woken"], _pooled);
+            Assert.Equal(["blocked"], _inline);
+        });
+
+    [Fact]
+    public void A_quick_run_between_two_slow_ones_does_not_hide_a_slow_loop()
+    {
+        var pace = new LoopPace(_time);
+
+        pace.Record(LoopPace.QuickMax * 2);
+        pace.Record(TimeSpan.Zero);
+        bool joinsAfterOne = pace.TryJoin();
+        pace.Record(LoopPace.QuickMax * 2);
+
+        Assert.Equal((true, false), (joinsAfterOne, pace.TryJoin()));
+    }
+
+    [Fact]
     public void A_loop_that_was_slow_twice_stays_out_of_the_next_batches() =>
         OnThread(() =>
         {
@@ -110,6 +140,5 @@ public sealed class LoopBatchTests
 
     private void RecordRun(string name) => (Thread.CurrentThread.IsThreadPoolThread ? _pooled : _inline).Enqueue(name);
 
-    private void AwaitRuns(int count) =>
-        Assert.True(SpinWait.SpinUntil(() => _inline.Count + _pooled.Count >= count, HangLimit.Duration));
+    private void AwaitRuns(int count) => Poll.Until(() => _inline.Count + _pooled.Count >= count);
 }
