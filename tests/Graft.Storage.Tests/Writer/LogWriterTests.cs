@@ -8,6 +8,7 @@ namespace Graft.Storage.Tests.Writer;
 public sealed class LogWriterTests : IDisposable
 {
     private static readonly TimeSpan Patience = HangLimit.Duration;
+    private static readonly LogWriterOptions WithoutMarks = new() { IdleMark = Timeout.InfiniteTimeSpan };
 
     private readonly GatedDisk _disk = new(new MemoryDisk());
 
@@ -17,8 +18,8 @@ public sealed class LogWriterTests : IDisposable
     public void Writes_submitted_during_a_flush_share_the_next_batch()
     {
         var told = new Told();
-        using var writer = new LogWriter(Open(_disk));
-        _disk.Close();
+        using var writer = new LogWriter(Open(_disk), WithoutMarks);
+        BlockNextFlush(writer);
         writer.Submit(Write(1), told);
         _disk.AwaitFlush(Patience);
         for (ulong i = 2; i <= 100; i++)
@@ -37,8 +38,8 @@ public sealed class LogWriterTests : IDisposable
     public void No_write_completes_before_its_flush_does()
     {
         var told = new Told();
-        using var writer = new LogWriter(Open(_disk));
-        _disk.Close();
+        using var writer = new LogWriter(Open(_disk), WithoutMarks);
+        BlockNextFlush(writer);
         writer.Submit(Write(1), told);
         _disk.AwaitFlush(Patience);
 
@@ -70,8 +71,8 @@ public sealed class LogWriterTests : IDisposable
     {
         var told = new Told();
         var over = new ConcurrentQueue<StorageFailedException>();
-        using var writer = new LogWriter(Open(_disk), new LogWriterOptions { OnFailed = over.Enqueue });
-        _disk.Close();
+        using var writer = new LogWriter(Open(_disk), WithoutMarks with { OnFailed = over.Enqueue });
+        BlockNextFlush(writer);
         writer.Submit(Write(1), told);
         _disk.AwaitFlush(Patience);
         writer.Submit(Write(2), told);
@@ -127,10 +128,10 @@ public sealed class LogWriterTests : IDisposable
         var told = new Told();
         WriteAheadLog log = Open(_disk);
         log.MaintainAll();
-        using var writer = new LogWriter(log);
+        using var writer = new LogWriter(log, WithoutMarks);
         writer.Submit(Write(1), told);
         told.AwaitDurable(1, Patience);
-        _disk.Close();
+        BlockNextFlush(writer);
         writer.Submit(Write(2), told);
         _disk.AwaitFlush(Patience);
         writer.Submit(Write(3), told);
@@ -146,10 +147,10 @@ public sealed class LogWriterTests : IDisposable
     public void An_invalid_write_during_a_flush_fails_once_and_affects_no_others()
     {
         var told = new Told();
-        using var writer = new LogWriter(Open(_disk));
+        using var writer = new LogWriter(Open(_disk), WithoutMarks);
         writer.Submit(Write(1), told);
         told.AwaitDurable(1, Patience);
-        _disk.Close();
+        BlockNextFlush(writer);
         writer.Submit(Write(2), told);
         _disk.AwaitFlush(Patience);
         writer.Submit(Write(7), told);
@@ -187,6 +188,13 @@ public sealed class LogWriterTests : IDisposable
             Assert.Equal(Entries, again.LastOf(new GroupId(group)).Index.Value);
             Assert.Equal(Entries - Chain.Kept, (ulong)again.ReadAll(new GroupId(group), Chain.Kept + 1, Entries).Count);
         }
+    }
+
+    // Maintenance and idle marks flush too, and the gate must stop the flush of the test's next write instead.
+    private void BlockNextFlush(LogWriter writer)
+    {
+        Poll.Until(() => writer.IsIdle);
+        _disk.Close();
     }
 
     private static LogWrite Write(ulong index)
