@@ -444,8 +444,9 @@ internal sealed class WriteProposer
                 )
             );
         }
-        else if (write.Options.IsLocalOnly && _core.Leader is { } leader)
+        else if (write.Options.IsLocalOnly && !_core.IsTransferring && _core.Leader is { } leader)
         {
+            // A transfer may fail, and the retry would then lose its place in the queue (write-lock.md, rule W3).
             _intake.Refuse(
                 write,
                 new RejectedException(

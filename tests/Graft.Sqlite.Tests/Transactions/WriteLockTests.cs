@@ -361,6 +361,29 @@ public sealed class WriteLockTests
         );
 
     [Fact]
+    public void A_commit_keeps_its_place_during_a_leadership_transfer_that_fails() =>
+        Play(
+            static async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                await RunAsync(holder, $"{Add} RETURNING n");
+                world.Silence("b");
+                Task transfer = at("a").Group.TransferLeadershipAsync(world.Nodes["b"].Id);
+                await world.World.DelayAsync(Flush);
+
+                // A client that is connected to the leader sends its commit with this option.
+                Task commit = holder.CommitAsync(new WriteOptions { IsLocalOnly = true }).AsTask();
+                await world.World.DelayAsync(Flush);
+                Assert.False(transfer.IsCompleted);
+                await WriteAsync(at("a"), "UPDATE t SET n = n * 10");
+
+                await commit;
+                await transfer;
+                Assert.Equal("10", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Fact]
     public void A_waiter_leaves_the_previous_leaders_holder_its_rowids() =>
         Play(
             static async (world, at) =>
