@@ -63,7 +63,10 @@ internal static class FileSync
         // After a write, EROFS means that an error has made the file system read-only, not that it lacks fsync.
         if (result.Failed && (!calls.HasNoFlush(result.Error) || calls.Classify(result.Error) == DiskError.Denied))
         {
-            throw new IOException($"Could not fsync '{path}': {calls.Describe(result.Error)}");
+            throw new IOException(
+                $"Could not fsync '{path}': {calls.Describe(result.Error).TrimEnd('.')}. The data may not be on the "
+                    + "disk. Check the disk and its free space, and try again."
+            );
         }
     }
 }
