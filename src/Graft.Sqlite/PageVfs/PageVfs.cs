@@ -1,8 +1,3 @@
-#pragma warning disable CA1031 // Native callbacks pass every exception to CallbackGuard.
-
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -10,22 +5,19 @@ namespace Graft.Sqlite;
 /// and no WAL. All other files, such as those of sorts and of <c>VACUUM INTO</c>, go to the underlying VFS.
 /// </summary>
 /// <remarks>Use all connections to the view from one thread at a time.</remarks>
-internal sealed unsafe class PageVfs : IVfs
+internal sealed unsafe class PageVfs : LayeredVfs
 {
     /// <summary>The path under which connections open the view. No such file exists.</summary>
     internal const string Path = "/graft-pages/main.db";
 
     private const int DeleteOnClose = 0x8;
-    private const int MainJournal = 0x800;
     private const int StatementJournal = 0x2000;
 
     private readonly ConnectionFactory _files;
-    private readonly VfsTable* _under;
     private readonly IManagedFile _view;
     private readonly Func<RollbackJournal> _newJournal;
     private readonly Action? _onDisposed;
     private readonly List<RollbackJournal> _journals = [];
-    private GCHandle _self;
 
     /// <summary>Builds the VFS table.</summary>
     /// <param name="files">The factory of the underlying VFS, which is retained until disposal.</param>
@@ -39,29 +31,10 @@ internal sealed unsafe class PageVfs : IVfs
         Func<RollbackJournal> newJournal,
         Action? onDisposed = null
     )
+        : base(Retain(files))
     {
-        files.Retain(Path);
         (_files, _view, _newJournal, _onDisposed) = (files, view, newJournal, onDisposed);
-        _under = files.Files;
-        _self = GCHandle.Alloc(this);
-        Table = (VfsTable*)NativeMemory.AllocZeroed((nuint)sizeof(VfsTable));
-        *Table = *_under;
-        Table->FileSize = Math.Max(FileHeader.Size, _under->FileSize);
-        Table->Next = null;
-        Table->Data = GCHandle.ToIntPtr(_self);
-        Table->Open = &OpenFile;
-        Table->Delete = &DeleteFile;
-        Table->Access = &AccessFile;
-        Table->FullPathname = &FullPathname;
-        Table->Randomness = &Randomness;
-        Table->Sleep = &Sleep;
-        Table->CurrentTime = &CurrentTime;
-        Table->CurrentTimeInt64 = &CurrentTimeInt64;
-        Table->GetLastError = null;
     }
-
-    /// <inheritdoc/>
-    public VfsTable* Table { get; }
 
     /// <summary>
     /// If set, temporary files and the target of <c>VACUUM INTO</c> are verified when they are read back, and this
@@ -71,169 +44,55 @@ internal sealed unsafe class PageVfs : IVfs
 
     private static ReadOnlySpan<byte> PathBytes => "/graft-pages/main.db"u8;
 
-    /// <summary>Frees the VFS, after the last connection is closed.</summary>
-    public void Dispose()
+    protected override int Open(byte* path, FileHeader* file, int flags, int* flagsOut)
     {
-        if (_self.IsAllocated)
+        if (!IsOwn(path) && (flags & StatementJournal) == 0)
         {
-            _self.Free();
-            NativeMemory.Free(Table);
-            _journals.ForEach(static journal => journal.Dispose());
-            _onDisposed?.Invoke();
-            _files.Release();
+            return CopyHashes is not null && (flags & (DeleteOnClose | SqliteVfs.MainDatabase)) != 0
+                ? OpenVerified(path, file, flags, flagsOut)
+                : Under->Open(Under, path, file, flags, flagsOut);
         }
-    }
 
-    private static PageVfs Of(VfsTable* table) => (PageVfs)GCHandle.FromIntPtr(table->Data).Target!;
+        file->Methods = null;
+        if ((flags & (SqliteVfs.MainDatabase | MainJournal | StatementJournal)) == 0)
+        {
+            return ResultCode.CannotOpen;
+        }
+
+        ManagedFileMethods.Open(file, (flags & SqliteVfs.MainDatabase) != 0 ? _view : OpenJournal(), flags, flagsOut);
+        return ResultCode.Ok;
+    }
 
     // SQLite names the journal and the WAL by appending a suffix to the database's path.
-    private static bool IsOwn(byte* path) => path != null && SqliteLibrary.Span(path).StartsWith(PathBytes);
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int OpenFile(VfsTable* table, byte* path, FileHeader* file, int flags, int* flagsOut)
-    {
-        try
-        {
-            PageVfs vfs = Of(table);
-            if (!IsOwn(path) && (flags & StatementJournal) == 0)
-            {
-                return vfs.CopyHashes is not null && (flags & (DeleteOnClose | SqliteVfs.MainDatabase)) != 0
-                    ? vfs.OpenVerified(path, file, flags, flagsOut)
-                    : vfs._under->Open(vfs._under, path, file, flags, flagsOut);
-            }
-
-            file->Methods = null;
-            if ((flags & (SqliteVfs.MainDatabase | MainJournal | StatementJournal)) == 0)
-            {
-                return ResultCode.CannotOpen;
-            }
-
-            ManagedFileMethods.Open(file, (flags & SqliteVfs.MainDatabase) != 0 ? vfs._view : vfs.OpenJournal());
-            if (flagsOut != null)
-            {
-                *flagsOut = flags;
-            }
-
-            return ResultCode.Ok;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int DeleteFile(VfsTable* table, byte* path, int flush)
-    {
-        try
-        {
-            VfsTable* under = Of(table)._under;
-            return IsOwn(path) ? ResultCode.Ok : under->Delete(under, path, flush);
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
-    }
+    protected override bool IsOwn(byte* path) => path != null && SqliteLibrary.Span(path).StartsWith(PathBytes);
 
     // Report that no journal or WAL exists. SQLite would roll back a journal that nobody has locked (hasHotJournal in
     // pager.c), and would use a WAL (pagerOpenWalIfPresent).
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int AccessFile(VfsTable* table, byte* path, int flags, int* result)
+    protected override bool Exists(byte* path) => false;
+
+    protected override void OnDisposed()
     {
-        try
-        {
-            VfsTable* under = Of(table)._under;
-            *result = 0;
-            return IsOwn(path) ? ResultCode.Ok : under->Access(under, path, flags, result);
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
+        _journals.ForEach(static journal => journal.Dispose());
+        _onDisposed?.Invoke();
+        _files.Release();
     }
 
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
+    // The underlying table must be retained before the base constructor copies it.
+    private static VfsTable* Retain(ConnectionFactory files)
     {
-        try
-        {
-            if (!IsOwn(path))
-            {
-                VfsTable* under = Of(table)._under;
-                return under->FullPathname(under, path, capacity, result);
-            }
-
-            int length = SqliteLibrary.Span(path).Length + 1;
-            return new ReadOnlySpan<byte>(path, length).TryCopyTo(new Span<byte>(result, capacity))
-                ? ResultCode.Ok
-                : ResultCode.CannotOpen;
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Randomness(VfsTable* table, int count, byte* result)
-    {
-        try
-        {
-            VfsTable* under = Of(table)._under;
-            return under->Randomness(under, count, result);
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, 0);
-        }
-    }
-
-    // A connection to a view never has to wait for a lock.
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Sleep(VfsTable* table, int microseconds) => 0;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int CurrentTime(VfsTable* table, double* result)
-    {
-        try
-        {
-            VfsTable* under = Of(table)._under;
-            return under->CurrentTime(under, result);
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int CurrentTimeInt64(VfsTable* table, long* result)
-    {
-        try
-        {
-            VfsTable* under = Of(table)._under;
-            return under->CurrentTimeInt64(under, result);
-        }
-        catch (Exception exception)
-        {
-            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
-        }
+        files.Retain(Path);
+        return files.Files;
     }
 
     // The SqliteVfs above has given each temporary file a name.
     private int OpenVerified(byte* path, FileHeader* file, int flags, int* flagsOut)
     {
         file->Methods = null;
-        if (VfsFile.Open(_under, SqliteLibrary.Text(path), flags, out int code) is { } opened)
+        if (VfsFile.Open(Under, SqliteLibrary.Text(path), flags, out int code) is { } opened)
         {
             BlockHashes hashes = (flags & DeleteOnClose) != 0 ? new BlockHashes() : CopyHashes!;
             hashes.Truncate(0);
-            ManagedFileMethods.Open(file, new VerifiedFile(opened, hashes));
-            if (flagsOut != null)
-            {
-                *flagsOut = flags;
-            }
+            ManagedFileMethods.Open(file, new VerifiedFile(opened, hashes), flags, flagsOut);
         }
 
         return code;

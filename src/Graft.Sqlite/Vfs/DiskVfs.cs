@@ -131,13 +131,7 @@ internal sealed unsafe class DiskVfs : IVfs
             {
                 SyncsDirectory = (flags & OpenCreate) != 0 && (flags & Journals) != 0,
             };
-            file->Owner = GCHandle.ToIntPtr(GCHandle.Alloc(vfsFile));
-            file->Methods = DiskFileMethods.Table;
-            if (flagsOut != null)
-            {
-                *flagsOut = flags;
-            }
-
+            ManagedFileMethods.Open(file, vfsFile, flags, flagsOut);
             return ResultCode.Ok;
         }
         catch (DiskException full) when (full.Error == DiskError.NoSpace)
@@ -208,7 +202,7 @@ internal sealed unsafe class DiskVfs : IVfs
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    internal static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
+    private static int FullPathname(VfsTable* table, byte* path, int capacity, byte* result)
     {
         try
         {

@@ -8,35 +8,31 @@ namespace Graft.Sqlite;
 /// <summary>The I/O callbacks that SQLite calls on an <see cref="IManagedFile"/>.</summary>
 internal static unsafe class ManagedFileMethods
 {
-    private const int SectorBytes = 512;
     private const int PragmaControl = 14;
     private const int NotFound = 12;
-
-    // With these characteristics, SQLite writes the journal's header once and doesn't fsync the journal before the
-    // database (writeJournalHdr and syncJournal in pager.c).
-    private const int SafeAppend = 0x200;
-    private const int Sequential = 0x400;
-    private const int PowersafeOverwrite = 0x1000;
 
     private static readonly FileMethods* Table = MakeTable();
 
     /// <summary>Initializes SQLite's file object. The <see cref="FileHeader.Kind"/> holds the lock level.</summary>
-    internal static void Open(FileHeader* file, IManagedFile target)
+    internal static void Open(FileHeader* file, IManagedFile target, int flags, int* flagsOut)
     {
         file->Owner = GCHandle.ToIntPtr(GCHandle.Alloc(target));
         file->Kind = (long)FileLock.None;
         file->Methods = Table;
+        if (flagsOut != null)
+        {
+            *flagsOut = flags;
+        }
     }
 
     private static IManagedFile Of(FileHeader* file) => (IManagedFile)GCHandle.FromIntPtr(file->Owner).Target!;
 
-    // No other connection can change the pages, so a lock only marks a transaction.
-    private static int SetLock(FileHeader* file, FileLock level)
+    private static int RecordLock(FileHeader* file, IManagedFile target, FileLock level)
     {
         bool isLocked = level != FileLock.None;
         if (isLocked != ((FileLock)file->Kind != FileLock.None))
         {
-            Of(file).OnLockChanged(isLocked);
+            target.OnLockChanged(isLocked);
         }
 
         file->Kind = (long)level;
@@ -48,8 +44,8 @@ internal static unsafe class ManagedFileMethods
     {
         try
         {
-            SetLock(file, FileLock.None);
             IManagedFile target = Of(file);
+            RecordLock(file, target, FileLock.None);
             GCHandle.FromIntPtr(file->Owner).Free();
             target.OnClosed();
             return ResultCode.Ok;
@@ -100,15 +96,24 @@ internal static unsafe class ManagedFileMethods
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Flush(FileHeader* file, int flags) => ResultCode.Ok;
+    private static int Flush(FileHeader* file, int flags)
+    {
+        try
+        {
+            return Of(file).Flush();
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Size(FileHeader* file, long* size)
     {
         try
         {
-            *size = Of(file).Length;
-            return ResultCode.Ok;
+            return Of(file).ReadLength(size);
         }
         catch (Exception exception)
         {
@@ -121,7 +126,10 @@ internal static unsafe class ManagedFileMethods
     {
         try
         {
-            return SetLock(file, (FileLock)Math.Max(level, file->Kind));
+            IManagedFile target = Of(file);
+            return target.TryLock((FileLock)level)
+                ? RecordLock(file, target, (FileLock)Math.Max(level, file->Kind))
+                : ResultCode.Busy;
         }
         catch (Exception exception)
         {
@@ -134,7 +142,9 @@ internal static unsafe class ManagedFileMethods
     {
         try
         {
-            return SetLock(file, (FileLock)Math.Min(level, file->Kind));
+            IManagedFile target = Of(file);
+            target.Unlock((FileLock)level);
+            return RecordLock(file, target, (FileLock)Math.Min(level, file->Kind));
         }
         catch (Exception exception)
         {
@@ -147,7 +157,7 @@ internal static unsafe class ManagedFileMethods
     {
         try
         {
-            *result = 0;
+            *result = Of(file).IsReserved ? 1 : 0;
             return ResultCode.Ok;
         }
         catch (Exception exception)
@@ -164,7 +174,11 @@ internal static unsafe class ManagedFileMethods
         try
         {
             byte** pragma = (byte**)argument;
-            if (operation != PragmaControl || !OwnNames.Is(SqliteLibrary.Span(pragma[1]), "journal_mode"u8))
+            if (
+                operation != PragmaControl
+                || Of(file).SupportsWal
+                || !OwnNames.Is(SqliteLibrary.Span(pragma[1]), "journal_mode"u8)
+            )
             {
                 return NotFound;
             }
@@ -179,23 +193,88 @@ internal static unsafe class ManagedFileMethods
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int SectorSize(FileHeader* file) => SectorBytes;
+    private static int SectorSize(FileHeader* file)
+    {
+        try
+        {
+            return Of(file).SectorBytes;
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, 0);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Characteristics(FileHeader* file) => SafeAppend | Sequential | PowersafeOverwrite;
+    private static int Characteristics(FileHeader* file)
+    {
+        try
+        {
+            return (int)Of(file).Characteristics;
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, 0);
+        }
+    }
 
-    // The SqliteVfs above offers shared memory for every file. SQLite requests it only for a header in WAL format.
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int MapShared(FileHeader* file, int region, int size, int extend, void** result) =>
-        ResultCode.InputOutput;
+    private static int MapShared(FileHeader* file, int region, int size, int extend, void** result)
+    {
+        try
+        {
+            return Of(file).MapShared(region, size, extend != 0, result);
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
+        }
+    }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int UnmapShared(FileHeader* file, int delete) => ResultCode.Ok;
+    private static int LockShared(FileHeader* file, int offset, int count, int flags)
+    {
+        try
+        {
+            return Of(file).LockShared(offset, count, (MemoryLockFlags)flags) ? ResultCode.Ok : ResultCode.Busy;
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void SharedBarrier(FileHeader* file)
+    {
+        try
+        {
+            Interlocked.MemoryBarrier();
+        }
+        catch (Exception exception)
+        {
+            CallbackGuard.Fail(exception);
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int UnmapShared(FileHeader* file, int delete)
+    {
+        try
+        {
+            Of(file).UnmapShared();
+            return ResultCode.Ok;
+        }
+        catch (Exception exception)
+        {
+            return CallbackGuard.Fail(exception, ResultCode.InputOutput);
+        }
+    }
 
     private static FileMethods* MakeTable()
     {
         var methods = (FileMethods*)NativeMemory.AllocZeroed((nuint)sizeof(FileMethods));
-        methods->Version = 1;
+        methods->Version = 2;
         methods->Close = &Close;
         methods->Read = &Read;
         methods->Write = &Write;
@@ -209,6 +288,8 @@ internal static unsafe class ManagedFileMethods
         methods->SectorSize = &SectorSize;
         methods->Characteristics = &Characteristics;
         methods->MapShared = &MapShared;
+        methods->LockShared = &LockShared;
+        methods->SharedBarrier = &SharedBarrier;
         methods->UnmapShared = &UnmapShared;
         return methods;
     }
