@@ -39,7 +39,6 @@ internal sealed record SqlRules
             + "MarksSubtypes = True, ReadsVirtualTables = True, SqlBytesMax = 67108864, StepsOfUpkeep = 32, "
             + "SwitchesForeignKeys = True, TakesParts = True, TakesSettings = True, TakesTransactions = True, "
             + "TrustsSchema = True, ValueLevelMax = 7 }",
-        AddsVirtualTables = true,
         AgreesOnTimeZone = true,
         DropsStatistics = true,
         ExpectsRowCounts = true,
@@ -180,12 +179,6 @@ internal sealed record SqlRules
     /// position. Rule sets 1 to 3 reject such a command as unknown.
     /// </summary>
     public bool AuthorizesSenders { get; init; }
-
-    /// <summary>
-    /// A script may add a virtual table the way dumps from SQLite's shell do: <c>PRAGMA writable_schema=ON; INSERT INTO
-    /// sqlite_schema …</c>, followed by its shadow tables. Rule set 1 rejects the pragma.
-    /// </summary>
-    public bool AddsVirtualTables { get; init; }
 
     /// <summary>
     /// A command can set the cluster-wide time zone (<see cref="SqlTimeZone"/>). Rule set 1 has no such command.
