@@ -21,8 +21,6 @@ internal sealed class OpenTransaction(
     // Longer SQL texts contain inline values, and are not kept for conflict reports.
     private const int KeptTextBytes = 4096;
 
-    private const int InlineResultBytesMax = 64 << 10;
-
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
     // Serializes the calls. Initially held, and released once the transaction has begun.
@@ -268,7 +266,10 @@ internal sealed class OpenTransaction(
             await manager.Workers.RunAsync(() => result = _running!.Run(call, () => fork.Run().Call(call, chunks)));
 
             // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
-            if (InlineWork.IsOwnEvent && (result.Length > InlineResultBytesMax || chunks is { IsLarge: true }))
+            if (
+                InlineWork.IsOwnEvent
+                && (result.Length > PendingRead.InlineResultBytesMax || chunks is { IsLarge: true })
+            )
             {
                 await Task.Yield();
             }

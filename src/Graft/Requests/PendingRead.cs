@@ -13,7 +13,7 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
     internal static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(5);
 
     // Copying a longer result into a response would delay the next entries.
-    private const int InlineResultBytesMax = 64 << 10;
+    internal const int InlineResultBytesMax = 64 << 10;
 
     private ManualResetValueTaskSourceCore<QueryResult> _source = new() { RunContinuationsAsynchronously = true };
     private CancellationTokenRegistration _registration;
