@@ -52,7 +52,7 @@ internal sealed partial class WriteAuthorizer
         }
 
         Traits |= isOfSchema && action == AuthorizerAction.Insert ? StatementTraits.CreatesTemporary : 0;
-        if (!ReplicatesEffects)
+        if (!Temporary.IsAllowed)
         {
             // SQLite reports CREATE TRIGGER temp.name as an ordinary trigger (sqlite3BeginTrigger in trigger.c), so
             // only the insert into the schema table reveals it.

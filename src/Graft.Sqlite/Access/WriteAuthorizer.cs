@@ -510,12 +510,12 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             or AuthorizerAction.DropTempIndex
             or AuthorizerAction.DropTempTable
             or AuthorizerAction.DropTempTrigger
-            or AuthorizerAction.DropTempView when !ReplicatesEffects:
+            or AuthorizerAction.DropTempView when !Temporary.IsAllowed:
                 return Refuse(Errors.TemporaryObject);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
-                    : OwnNames.Is(first, "temp"u8) && !ReplicatesEffects ? Refuse(Errors.TemporaryObject)
+                    : OwnNames.Is(first, "temp"u8) && !Temporary.IsAllowed ? Refuse(Errors.TemporaryObject)
                     : OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
                     : AuthorizerResult.Allow;
             case AuthorizerAction.CreateTable when _isRunning && !_runningTraits.HasFlag(StatementTraits.ChangesSchema):
@@ -535,7 +535,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 break;
         }
 
-        return OwnNames.Is(database, "temp"u8) && !ReplicatesEffects ? Refuse(Errors.TemporaryObject)
+        return OwnNames.Is(database, "temp"u8) && !Temporary.IsAllowed ? Refuse(Errors.TemporaryObject)
             : OwnNames.IsOurs(first) || OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)
             : AuthorizerResult.Allow;
     }
