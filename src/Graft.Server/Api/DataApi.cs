@@ -106,7 +106,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter);
         IReadOnlyList<SqlStatement> statements = await ReadStatementsAsync(exchange, mayBeText: false);
         bool mayBeQuery = statements.All(static statement =>
-            statement.ExpectedRowCount is null && FirstWord.MayRead(statement.Sql)
+            statement.ExpectedRowCount is null && FirstWord.MayRead(statement)
         );
         if (!(mayBeQuery && choice.IsLocal) && await cluster.TryRedirectAsync(exchange))
         {

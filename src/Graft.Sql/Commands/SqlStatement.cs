@@ -94,4 +94,7 @@ public sealed record SqlStatement(string Sql, IReadOnlyList<SqlParameter> Parame
             writer.WriteText(Sql);
         }
     }
+
+    /// <summary>Returns the text in UTF-8, without copying it if it was given in that encoding.</summary>
+    internal ReadOnlySpan<byte> ToUtf8() => _utf8 is { } utf8 ? utf8.Span : Encoding.UTF8.GetBytes(Sql);
 }
