@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Reflection;
 using System.Text;
 using Graft.Consensus;
@@ -18,7 +17,7 @@ namespace Graft;
 /// </para>
 /// <code>
 /// "GRAFTAP2" · program u64 · in progress: term u64, index u64 · suspect: term u64, index u64, crashes u64
-/// · process start time u64, in 100 ns since 1970 · CRC-32C of the preceding bytes u32
+/// · process start time u64, in 100 ns since 1970 · unused u64 · CRC-32C of the preceding bytes u32
 /// </code>
 /// <para>
 /// A slow entry may be interrupted repeatedly by external kills. So after two consecutive processes have died in the
@@ -43,18 +42,14 @@ internal sealed class ApplyCrashMarker
     private const ulong WatchMargin = 1000;
 
     private const string Prefix = "applying-";
-    private const int Size = 76;
 
     private static readonly TimeSpan TrialMax = TimeSpan.FromSeconds(30);
 
-    private readonly IDisk _disk;
-    private readonly string _path;
+    private readonly CrashMarkerFile _file;
     private readonly ulong _program;
     private readonly long _startedAt;
     private readonly LogIndex _through;
     private readonly Lock _gate = new();
-    private readonly byte[] _bytes = new byte[Size];
-    private IDiskFile? _file;
     private EntryId _inProgress;
     private EntryId _suspect;
     private ulong _crashes;
@@ -71,7 +66,8 @@ internal sealed class ApplyCrashMarker
     /// <param name="now">The current time, in 100 ns units since 1970.</param>
     internal ApplyCrashMarker(IDisk disk, GroupId group, ulong program, LogIndex? logEnd, long now)
     {
-        (_disk, _path, _program, _startedAt) = (disk, PathOf(group), program, now);
+        _file = new CrashMarkerFile(disk, PathOf(group), "GRAFTAP2"u8, words: 9);
+        (_program, _startedAt) = (program, now);
         bool exists = TryRead(hasCrashed: logEnd is not null);
         IsWatching = exists || logEnd is not null;
         CommitsEach = exists;
@@ -157,7 +153,7 @@ internal sealed class ApplyCrashMarker
             {
                 Forget();
             }
-            else if (_file is not null)
+            else if (_file.IsOpen)
             {
                 Save();
             }
@@ -176,7 +172,7 @@ internal sealed class ApplyCrashMarker
             {
                 Forget();
             }
-            else if (_file is not null)
+            else if (_file.IsOpen)
             {
                 Save();
             }
@@ -214,40 +210,16 @@ internal sealed class ApplyCrashMarker
 
     private void Close()
     {
-        _file?.Dispose();
-        (_file, _isClosed, IsWatching) = (null, true, false);
+        _file.Close();
+        (_isClosed, IsWatching) = (true, false);
     }
 
     private bool TryRead(bool hasCrashed)
     {
-        try
+        if (_file.TryLoad(out bool isReadable) && _file[1] == _program)
         {
-            if (!_disk.FileExists(_path))
-            {
-                return false;
-            }
-
-            _file = _disk.Open(_path, DiskAccess.ReadWrite);
-            if (
-                _file.Read(_bytes, 0) < Size
-                || !_bytes.AsSpan().StartsWith(Magic)
-                || BinaryPrimitives.ReadUInt32LittleEndian(_bytes.AsSpan(Size - sizeof(uint)))
-                    != Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint)))
-            )
-            {
-                return true;
-            }
-        }
-        catch (DiskException)
-        {
-            // The file is only a hint, so an unreadable file is ignored.
-            return false;
-        }
-
-        if (Word(1) == _program)
-        {
-            EntryId crashedIn = EntryId.Of(Word(2), Word(3));
-            (_suspect, _crashes) = (EntryId.Of(Word(4), Word(5)), Word(6));
+            EntryId crashedIn = EntryId.Of(_file[2], _file[3]);
+            (_suspect, _crashes) = (EntryId.Of(_file[4], _file[5]), _file[6]);
             if (crashedIn != EntryId.Zero)
             {
                 (_suspect, _crashes) = (crashedIn, crashedIn == _suspect ? _crashes + 1 : 1);
@@ -258,17 +230,12 @@ internal sealed class ApplyCrashMarker
                 (_suspect, _crashes) = (EntryId.Zero, 0);
             }
 
-            long lifetimeTicks = Math.Clamp(_startedAt - (long)Word(7), 0, TrialMax.Ticks / 2);
+            long lifetimeTicks = Math.Clamp(_startedAt - (long)_file[7], 0, TrialMax.Ticks / 2);
             Trial = new TimeSpan(2 * lifetimeTicks);
         }
 
-        return true;
+        return isReadable;
     }
-
-    private static ReadOnlySpan<byte> Magic => "GRAFTAP2"u8;
-
-    private ulong Word(int position) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(position * sizeof(ulong)));
 
     private void Save()
     {
@@ -277,32 +244,11 @@ internal sealed class ApplyCrashMarker
             return;
         }
 
-        Magic.CopyTo(_bytes);
-        ReadOnlySpan<ulong> words =
-        [
-            _program,
-            _inProgress.Term.Value,
-            _inProgress.Index.Value,
-            _suspect.Term.Value,
-            _suspect.Index.Value,
-            _crashes,
-            (ulong)_startedAt,
-        ];
-        for (int i = 0; i < words.Length; i++)
-        {
-            BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan((i + 1) * sizeof(ulong)), words[i]);
-        }
-
-        BinaryPrimitives.WriteUInt32LittleEndian(
-            _bytes.AsSpan(Size - sizeof(uint)),
-            Crc32C.Of(_bytes.AsSpan(0, Size - sizeof(uint)))
-        );
-        try
-        {
-            _file ??= _disk.Open(_path, DiskAccess.Create);
-            _file.Write(_bytes, 0);
-        }
-        catch (DiskException)
+        _file[1] = _program;
+        (_file[2], _file[3]) = (_inProgress.Term.Value, _inProgress.Index.Value);
+        (_file[4], _file[5], _file[6]) = (_suspect.Term.Value, _suspect.Index.Value, _crashes);
+        _file[7] = (ulong)_startedAt;
+        if (!_file.TrySave())
         {
             // A stale marker would blame an entry that has since been applied.
             Forget();
@@ -312,20 +258,9 @@ internal sealed class ApplyCrashMarker
     private void Forget()
     {
         IsWatching = false;
-        if (_file is null)
+        if (_file.IsOpen)
         {
-            return;
-        }
-
-        _file.Dispose();
-        _file = null;
-        try
-        {
-            _disk.Delete(_path);
-        }
-        catch (DiskException)
-        {
-            // At the next start, the first applied entry overwrites the stale marker.
+            _file.Delete();
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Storage;
 
@@ -43,21 +42,18 @@ internal sealed class ExecutionCrashMarker(
     private const int SuspectsMax = 8;
     private const int HeaderWords = 3;
     private const int SuspectWords = 3;
-    private const int BodySize = (HeaderWords + (SuspectsMax * SuspectWords)) * sizeof(ulong);
+    private const int FileWords = HeaderWords + (SuspectsMax * SuspectWords);
 
     /// <summary>How long commands are recorded after a crash, and how long a command is refused.</summary>
     internal static readonly TimeSpan Period = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly List<Suspect> _suspects = [];
-    private readonly byte[] _bytes = new byte[BodySize + sizeof(uint)];
-    private IDiskFile? _file;
+    private readonly CrashMarkerFile _file = new(disk, PathOf(group), "GRAFTEX1"u8, FileWords);
     private bool _isLoaded;
     private volatile bool _isClosed;
     private ulong _current;
     private bool _isInProgress;
-
-    private static ReadOnlySpan<byte> Magic => "GRAFTEX1"u8;
 
     /// <summary>Returns the file's name in the data directory.</summary>
     internal static string PathOf(GroupId group) => $"executing-{group}";
@@ -110,13 +106,12 @@ internal sealed class ExecutionCrashMarker(
         {
             End();
             _isClosed = true;
-            if (_file is not null && _suspects.Count == 0)
+            if (_file.IsOpen && _suspects.Count == 0)
             {
-                Delete();
+                _file.Delete();
             }
 
-            _file?.Dispose();
-            _file = null;
+            _file.Close();
         }
     }
 
@@ -158,37 +153,17 @@ internal sealed class ExecutionCrashMarker(
 
     private void Load()
     {
-        try
+        if (!_file.TryLoad(out _) || _file[1] != program)
         {
-            if (!disk.FileExists(PathOf(group)))
-            {
-                return;
-            }
-
-            _file = disk.Open(PathOf(group), DiskAccess.ReadWrite);
-            if (
-                _file.Read(_bytes, 0) < _bytes.Length
-                || !_bytes.AsSpan().StartsWith(Magic)
-                || BinaryPrimitives.ReadUInt32LittleEndian(_bytes.AsSpan(BodySize))
-                    != Crc32C.Of(_bytes.AsSpan(0, BodySize))
-                || Read(1) != program
-            )
-            {
-                return;
-            }
-        }
-        catch (DiskException)
-        {
-            // The file is only a hint, so an unreadable file is ignored.
             return;
         }
 
-        for (int word = HeaderWords; word < BodySize / sizeof(ulong) && Read(word) != 0; word += SuspectWords)
+        for (int word = HeaderWords; word < FileWords && _file[word] != 0; word += SuspectWords)
         {
-            _suspects.Add(new Suspect(Read(word), Read(word + 1), unchecked((long)Read(word + 2))));
+            _suspects.Add(new Suspect(_file[word], _file[word + 1], unchecked((long)_file[word + 2])));
         }
 
-        if (Read(2) is not 0 and ulong crashedIn)
+        if (_file[2] is not 0 and ulong crashedIn)
         {
             // Earlier crashes count however old they are, because a command may run for long before each crash.
             ulong earlier = _suspects.Find(each => each.Hash == crashedIn)?.Crashes ?? 0;
@@ -197,49 +172,23 @@ internal sealed class ExecutionCrashMarker(
         }
     }
 
-    private ulong Read(int word) => BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(word * sizeof(ulong)));
-
-    private void Write(int word, ulong value) =>
-        BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan(word * sizeof(ulong)), value);
-
     private void Save()
     {
-        Array.Clear(_bytes);
-        Magic.CopyTo(_bytes);
-        Write(1, program);
-        Write(2, _isInProgress ? _current : 0);
+        _file.Clear();
+        _file[1] = program;
+        _file[2] = _isInProgress ? _current : 0;
         for (int i = 0; i < Math.Min(_suspects.Count, SuspectsMax); i++)
         {
             int word = HeaderWords + (i * SuspectWords);
-            Write(word, _suspects[i].Hash);
-            Write(word + 1, _suspects[i].Crashes);
-            Write(word + 2, unchecked((ulong)_suspects[i].Since));
+            _file[word] = _suspects[i].Hash;
+            _file[word + 1] = _suspects[i].Crashes;
+            _file[word + 2] = unchecked((ulong)_suspects[i].Since);
         }
 
-        BinaryPrimitives.WriteUInt32LittleEndian(_bytes.AsSpan(BodySize), Crc32C.Of(_bytes.AsSpan(0, BodySize)));
-        try
-        {
-            _file ??= disk.Open(PathOf(group), DiskAccess.Create);
-            _file.Write(_bytes, 0);
-        }
-        catch (DiskException)
+        if (!_file.TrySave())
         {
             // A stale marker would blame a command that has since completed.
-            Delete();
-        }
-    }
-
-    private void Delete()
-    {
-        _file?.Dispose();
-        _file = null;
-        try
-        {
-            disk.Delete(PathOf(group));
-        }
-        catch (DiskException)
-        {
-            // The next process overwrites or deletes the stale marker.
+            _file.Delete();
         }
     }
 
