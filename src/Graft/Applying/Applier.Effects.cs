@@ -25,7 +25,7 @@ internal sealed partial class Applier
 
     private async ValueTask OpenExecutorAsync(ExecutorRequest request)
     {
-        if (_wrong is { } cause)
+        if (_progress.Wrong is { } cause)
         {
             request.Refuse(RejectReason.ApplyHalted, cause.Message);
             return;
@@ -96,6 +96,22 @@ internal sealed partial class Applier
         }
     }
 
+    // All earlier entries must be committed. A read that needs this entry is submitted only after the entry is
+    // reported.
+    private async ValueTask CommitBesideReadsAsync(ApplyWork work, EntryId entry)
+    {
+        _queue.MayOvertake = true;
+        try
+        {
+            _queries.AnswerOvertaking();
+            await CommitAsync(work, entry);
+        }
+        finally
+        {
+            _queue.MayOvertake = false;
+        }
+    }
+
     private bool MayCommitSlowly(in EffectsHeader header, ReadOnlySpan<byte> body) =>
         (
             _effects.Parts.IsOpen
@@ -131,7 +147,7 @@ internal sealed partial class Applier
         string reason =
             $"The state has diverged: the leader that wrote entry {entry} had applied execution {confirmed.Number} of "
             + $"term {confirmed.Term}, but the last execution in this state is {last.Number} of term {last.Term}.";
-        _wrong = new ApplyHaltedException(_context.Group, entry, reason);
+        _progress.Wrong = new ApplyHaltedException(_context.Group, entry, reason);
         _effects.HasMissed = true;
         _host.ExecutionMissed(entry, reason);
     }

@@ -1,6 +1,4 @@
-using System.Buffers.Binary;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -38,10 +36,10 @@ internal sealed partial class Applier
             }
 
             bool dropsEffects = false;
-            if (_toSkip.Count > 0 && envelope.Form == WriteForm.Command && _toSkip.Contains(entry.Id.Index))
+            if (envelope.Form == WriteForm.Command && _system.MustSkip(entry.Id.Index))
             {
                 dropsEffects = envelope.Body != EntryBody.Command;
-                envelope = Skip(entry, envelope);
+                envelope = _system.Skip(entry, envelope);
             }
 
             if (envelope.Body != EntryBody.Command)
@@ -79,11 +77,11 @@ internal sealed partial class Applier
             work.HasCommands |= envelope.Form == WriteForm.Command;
             EntryOutcome outcome = Stage(work, entry.Id, envelope, command);
             work.Outcomes.Add(dropsEffects ? outcome with { Fate = EffectsFate.Dropped } : outcome);
-            if (_staged.Batch.Count > 0 && CrashMarker is { IsWatching: true } marker)
+            if (_staged.Count > 0 && CrashMarker is { IsWatching: true } marker)
             {
                 await ApplyWatchedAsync(work, entry.Id, marker);
             }
-            else if (IsAppliedAlone(entry.Id.Index))
+            else if (_progress.IsAppliedAlone(entry.Id.Index))
             {
                 await FlushAsync(work);
             }
@@ -99,12 +97,7 @@ internal sealed partial class Applier
                 await CommitAsync(work, entry.Id);
             }
 
-            if (
-                envelope.Form == WriteForm.CompareStates
-                && entry.Id.Index > ReplayedThrough
-                && entry.Id.Index > _reportedThrough
-                && HasDigest
-            )
+            if (envelope.Form == WriteForm.CompareStates && _progress.IsNew(entry.Id.Index) && HasDigest)
             {
                 await CommitAsync(work, entry.Id);
                 await DigestAsync(entry.Id.Index);
@@ -118,21 +111,6 @@ internal sealed partial class Applier
 
     // The entry before the one that is being applied.
     private EntryId LastDecided(ApplyWork work) => work.Outcomes.Count > 0 ? work.Outcomes[^1].Entry : Applied;
-
-    // Turns a command into a fence, so that the session records the sequence number as never executed.
-    private EntryEnvelope Skip(in StoredEntry entry, in EntryEnvelope envelope)
-    {
-        if (envelope.Body != EntryBody.Command)
-        {
-            // Both a part and a final entry begin with the execution's ID.
-            State.Executions.Skip(ExecutionIdCodec.Read(envelope.BodyOf(entry.Payload).Span));
-        }
-
-        State.Skips.Add(entry.Id.Index);
-        _rows?.MarkChanged(new StateKey(StateRowKind.Skip, entry.Id.Index.Value));
-        _host.EntrySkipped(entry.Id.Index);
-        return envelope with { Form = WriteForm.Fence, Body = EntryBody.Command };
-    }
 
     // Applies a single entry, so that a crash can be attributed to that entry.
     private async ValueTask ApplyWatchedAsync(ApplyWork work, EntryId entry, ApplyCrashMarker marker)
@@ -177,7 +155,7 @@ internal sealed partial class Applier
     {
         if (_disk is { } disk && last != _committed && !_effects.Parts.IsOpen)
         {
-            await disk.CommitAsync(_rows!.TakeChanges(last));
+            await disk.CommitAsync(_system.Rows!.TakeChanges(last));
             _committed = last;
         }
     }
@@ -206,7 +184,7 @@ internal sealed partial class Applier
 
     private EntryOutcome Stage(ApplyWork work, EntryId entry, in EntryEnvelope envelope, ReadOnlyMemory<byte> command)
     {
-        ulong seed = Planted.SeedDependsOnBatch ? (ulong)_staged.Batch.Count : envelope.Seed;
+        ulong seed = Planted.SeedDependsOnBatch ? (ulong)_staged.Count : envelope.Seed;
         AppliedAt at = State.Advance(entry.Index, envelope.WallTicks, seed);
         var outcome = new EntryOutcome(entry, RejectReason.None, entry.Index, default);
         switch (envelope.Form)
@@ -236,136 +214,13 @@ internal sealed partial class Applier
                 }
 
                 break;
-            case WriteForm.OpenSession:
-                State.Sessions.Open(entry.Index, envelope.SessionTicks, LifetimeIn(command.Span));
-                break;
-            case WriteForm.CloseSession:
-                State.Sessions.Close(envelope.Session, envelope.SessionTicks);
-                break;
-            case WriteForm.KeepAlive:
-                outcome = State.Sessions.Touch(envelope)
-                    ? outcome
-                    : outcome with
-                    {
-                        Refusal = RejectReason.SessionExpired,
-                    };
-                break;
-            case WriteForm.Fence:
-                // This entry settles the outcome of the sequence number. No write still in flight can change that
-                // outcome.
-                outcome =
-                    envelope.Session == 0
-                        ? outcome with
-                        {
-                            Refusal = RejectReason.Fenced,
-                        }
-                        : SessionOutcome.Of(
-                            entry,
-                            State.Sessions.Check(entry.Index, envelope, out SessionAnswer fenced),
-                            fenced
-                        );
-                break;
-            case VersionCommand.Form:
-                Activate(VersionCommand.TryRead(command.Span)?.Version ?? 0);
-                break;
-            case WriteForm.CompareStates:
-                break;
-            case WriteForm.SkipEntry:
-                if (SkipCommand.TryRead(command.Span, out LogIndex skipped) && skipped < entry.Index)
-                {
-                    ReportSkip(entry.Index, skipped);
-                }
-                else
-                {
-                    outcome = outcome with { Refusal = RejectReason.Malformed };
-                }
-
-                break;
-            case WriteForm.ReportDigest:
-                if (!DigestReport.TryRead(command.Span, out DigestReport report))
-                {
-                    outcome = outcome with { Refusal = RejectReason.Malformed };
-                }
-                else if (entry.Index > ReplayedThrough && entry.Index > _reportedThrough)
-                {
-                    _host.DigestReported(report);
-                }
-
-                break;
-            case WriteForm.CreateGroup:
-                if (
-                    _context.Group == GroupRegistry.First
-                    && State.Groups.TryRecord(command.Span, out GroupId group, out Membership? members)
-                )
-                {
-                    _rows?.MarkChanged(new StateKey(StateRowKind.Group, group.Value));
-                    _host.GroupCreated(group, members, entry.Index);
-                    outcome = members.Members.IsEmpty ? outcome with { Refusal = RejectReason.NoSuchGroup } : outcome;
-                }
-                else
-                {
-                    outcome = outcome with { Refusal = RejectReason.Malformed };
-                }
-
-                break;
-            case WriteForm.DeleteGroup:
-                if (_context.Group == GroupRegistry.First && State.Groups.TryDelete(command.Span, out GroupId deleted))
-                {
-                    _rows?.MarkChanged(new StateKey(StateRowKind.Group, deleted.Value));
-                    _host.GroupCreated(deleted, Membership.Empty, entry.Index);
-                }
-                else
-                {
-                    outcome = outcome with { Refusal = RejectReason.NoSuchGroup };
-                }
-
-                break;
             default:
-                if (State.Addresses.TryRecord(command.Span, out NodeId node, out string address))
-                {
-                    _rows?.MarkChanged(new StateKey(StateRowKind.Address, node.Value));
-                    ReportAddress(entry.Index, node, address);
-                }
-                else
-                {
-                    outcome = outcome with { Refusal = RejectReason.Malformed };
-                }
-
+                outcome = _system.Apply(entry, envelope, command.Span);
                 break;
         }
 
         return outcome;
     }
 
-    private async ValueTask FlushAsync(ApplyWork work)
-    {
-        if (_staged.Batch.Count == 0)
-        {
-            return;
-        }
-
-        _staged.IsApplying = true;
-        await _machine.ApplyAsync(_staged.Batch);
-        _staged.IsApplying = false;
-        for (int i = 0; i < _staged.Batch.Count; i++)
-        {
-            (int position, ulong session, ulong sequence) = _staged.Places[i];
-            EntryOutcome outcome = work.Outcomes[position] with
-            {
-                Answer = _staged.Batch.AnswerAt(Planted.FirstAnswerForAll ? 0 : i),
-            };
-            work.Outcomes[position] = outcome;
-            if (session != 0)
-            {
-                State.Sessions.Record(session, sequence, outcome.Answer);
-            }
-        }
-
-        _staged.Clear();
-    }
-
-    private static TimeSpan LifetimeIn(ReadOnlySpan<byte> command) =>
-        command.Length == sizeof(long)
-            ? new TimeSpan(Math.Max(0, BinaryPrimitives.ReadInt64LittleEndian(command)))
-            : TimeSpan.Zero;
+    private ValueTask FlushAsync(ApplyWork work) => _staged.ApplyAsync(_machine, work, State.Sessions);
 }

@@ -28,13 +28,13 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private readonly IApplierHost _host;
     private readonly ApplierQueue _queue;
     private readonly StagedCommands _staged = new();
-    private readonly List<Task> _concurrentReads = [];
+    private readonly ApplyProgress _progress = new();
+    private readonly SystemApplier _system;
+    private readonly MachineQueries _queries;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private StateRows? _rows;
     private EffectsApplier _effects;
     private IMachineStart? _starting;
     private bool _hasNoDigest;
-    private ApplyHaltedException? _wrong;
     private EntryId _committed;
 
     internal Applier(MachineContext context, IStateMachine machine, IApplierHost host, DeadlineQueue? deadlines = null)
@@ -44,8 +44,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _queue = new ApplierQueue(context.Group, deadlines, _disk);
         _initial = new InitialState(machine);
         _starting = machine as IMachineStart;
-        _rows = _disk is null ? null : new StateRows(State, context);
-        _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _rows);
+        _system = new SystemApplier(context, machine, host, _progress);
+        _queries = new MachineQueries(machine, _queue, host, _progress);
+        _effects = new EffectsApplier(machine as IExecutingStateMachine, State, _system.Rows);
         _disk?.ReportTo(host.ReportNotice, failure => _queue.Add(new FailureRequest(failure)));
         Executing?.Attach(host.ReportNotice, failure => _queue.Add(new FailureRequest(failure)));
     }
@@ -53,11 +54,12 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <summary>Whether the state can be compared with that of other nodes.</summary>
     internal bool HasDigest => _machine is IDigest && !Volatile.Read(ref _hasNoDigest);
 
-    /// <summary>
-    /// The commit index at startup. An earlier process may have applied the entries up to this index, so their digests
-    /// are not computed or reported again.
-    /// </summary>
-    internal LogIndex ReplayedThrough { get; init; }
+    /// <inheritdoc cref="ApplyProgress.ReplayedThrough"/>
+    internal LogIndex ReplayedThrough
+    {
+        get => _progress.ReplayedThrough;
+        init => _progress.ReplayedThrough = value;
+    }
 
     /// <summary>
     /// The marker file that records which entry is being applied, in case the entry crashes the process. Null if
@@ -65,10 +67,12 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// </summary>
     internal ApplyCrashMarker? CrashMarker { get; init; }
 
-    /// <summary>
-    /// The marker file that records replica divergence across restarts. Null if divergence is not persisted.
-    /// </summary>
-    internal DivergenceMarker? Divergence { get; init; }
+    /// <inheritdoc cref="SystemApplier.Divergence"/>
+    internal DivergenceMarker? Divergence
+    {
+        get => _system.Divergence;
+        init => _system.Divergence = value;
+    }
 
     /// <summary>
     /// Whether the state is stored on disk. Such a state must be opened first, and is not restored from a snapshot at
@@ -121,10 +125,14 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// Sessions and addresses. Owned by the apply loop; other code may read them only before the loop starts,
     /// or through members that are documented as thread-safe.
     /// </summary>
-    internal SystemState State { get; private set; } = new();
+    internal SystemState State => _system.State;
 
     /// <summary>The last entry applied.</summary>
-    internal EntryId Applied { get; private set; }
+    internal EntryId Applied
+    {
+        get => _progress.Applied;
+        private set => _progress.Applied = value;
+    }
 
     /// <summary>Completes when the loop exits. Never faults.</summary>
     internal Task Completion => _ended.Task;
@@ -158,7 +166,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         _queue.Add(read);
         if (_queue.MayOvertake)
         {
-            AnswerOvertaking();
+            _queries.AnswerOvertaking();
         }
     }
 
@@ -234,7 +242,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private async Task DisposeMachineAsync()
     {
         await _queue.WaitForDisposalAsync();
-        foreach (Task read in _concurrentReads)
+        foreach (Task read in _queries.Concurrent)
         {
             await read;
         }
@@ -295,7 +303,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 {
                     await ServeAsync(request);
                     Serving.Clear();
-                    if (Repairing is { } repaired && !IsRebuilding)
+                    if (Repairing is { } repaired && !_progress.IsRebuilding)
                     {
                         await EndRepairAsync(repaired);
                     }
@@ -385,11 +393,10 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
                 break;
             case PendingRead read when _disk is { QueriesRunBeside: true } && read.Visit is null:
-                _concurrentReads.RemoveAll(static task => task.IsCompleted);
-                _concurrentReads.Add(AnswerConcurrentlyAsync(read));
+                _queries.StartConcurrent(read);
                 break;
             case PendingRead read:
-                await AnswerAsync(read);
+                await _queries.AnswerAsync(read);
                 break;
             case ExecutorRequest open:
                 await OpenExecutorAsync(open);
@@ -399,10 +406,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 _host.Restored(restore.Last, Position);
                 break;
             case OpenRequest:
-                _committed = Applied = _rows!.Load(await _disk!.OpenAsync(_context));
-                State.Sessions.Rows = _rows;
-                AcceptVersion();
-                ReportRows();
+                _committed = Applied = _system.Rows!.Load(await _disk!.OpenAsync(_context));
+                _system.EndOpen();
                 _host.Opened(Position);
                 break;
             case ApplyHaltedException reason:
@@ -410,17 +415,17 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             case FailureRequest failure:
                 throw CreateHaltedException(failure.Cause);
             case SkipRequest skip:
-                _toSkip.Add(skip.Entry);
+                _system.PlanSkip(skip.Entry);
                 break;
             case GapRequest gap:
                 Applied = gap.End;
                 await CommitAsync(Applied);
                 EndWatched();
-                ReportRows();
+                _system.ReportRows();
                 _host.Restored(gap.End, Position);
                 break;
             case SuspendRequest suspend:
-                _wrong = suspend.Why;
+                _progress.Wrong = suspend.Why;
                 _host.ApplyHalted(suspend.Why);
                 break;
             default:
@@ -441,21 +446,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             }
 
             await _effects.Parts.DiscardAsync();
-            NodeId[] pending =
-            [
-                .. State
-                    .Addresses.Addresses.Where(static row => PendingEdit.TryParse(row.Value) is not null)
-                    .Select(static row => row.Key),
-            ];
-            State.Restore(restore.Content);
-            foreach (NodeId erased in pending.Except(State.Addresses.Addresses.Keys))
-            {
-                ReportAddress(restore.Last.Index, erased, "");
-            }
-
-            // A witness runs no state machine, so it needs no particular version.
-            State.MachineVersion = restore.IsWithoutMachine ? 0 : State.MachineVersion;
-            AcceptVersion();
+            _system.Restore(restore);
             if (!restore.IsWithoutMachine && NoStateMachine.FindState(restore.Content) is { } state)
             {
                 await _machine.RestoreAsync(state);
@@ -464,35 +455,58 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
         if (_disk is { } disk)
         {
-            await disk.CommitAsync(_rows!.TakeAll(restore.Last) with { ReplacesWrongState = _wrong is not null });
+            await disk.CommitAsync(
+                _system.Rows!.TakeAll(restore.Last) with
+                {
+                    ReplacesWrongState = _progress.Wrong is not null,
+                }
+            );
             _committed = restore.Last;
         }
 
-        (_wrong, _effects.HasMissed) = (null, false);
-        if (restore.Last.Index > _reportedThrough)
+        (_progress.Wrong, _effects.HasMissed) = (null, false);
+        if (_progress.IsUnreported(restore.Last.Index))
         {
-            ReportRows();
+            _system.ReportRows();
         }
 
         Applied = restore.Last;
         EndWatched();
     }
 
-    private void ReportRows()
+    private async ValueTask CaptureAsync(CaptureRequest request)
     {
-        foreach ((NodeId node, string address) in State.Addresses.Addresses)
+        if (request.GapBehind is not null && _effects.Parts.IsOpen)
         {
-            _host.AddressChanged(node, address);
+            // The final entry was lost, and no entry of a later term can follow until the gap's snapshot is written.
+            await _effects.Parts.DiscardAsync();
+            await CommitAsync(Applied);
         }
 
-        foreach (LogIndex entry in State.Skips.Entries)
+        if (_disk is { } disk && (request.GapBehind is not null || Executing is not { HasFlushingImages: true }))
         {
-            _host.EntrySkipped(entry);
+            await disk.CheckpointAsync();
         }
 
-        foreach ((GroupId group, Membership members) in State.Groups.Groups)
+        IStateImage image;
+        try
         {
-            _host.GroupCreated(group, members, LogIndex.Zero);
+            image = request.IsWithoutMachine ? EmptyImage.Instance : await _machine.CaptureAsync();
         }
+        catch (NotSupportedException exception)
+        {
+            _host.CaptureRefused(exception);
+            return;
+        }
+
+        LogIndex? gapEnd = null;
+        if (request.GapBehind is { } end)
+        {
+            gapEnd = IndexGap.EndAfter(LogIndex.Max(end, Applied.Index));
+            _system.MarkSkipped(Applied.Index.Next);
+            _system.MarkSkipped(gapEnd.Value);
+        }
+
+        _host.Captured(new CapturedState(Position, State.Encode(), image, gapEnd));
     }
 }

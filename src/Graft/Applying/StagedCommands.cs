@@ -1,21 +1,19 @@
-using System.Runtime.InteropServices;
+using Graft.Consensus;
 
 namespace Graft;
 
 /// <summary>A batch of commands for the state machine, with the destination of each result.</summary>
 internal sealed class StagedCommands
 {
+    // Key in Exception.Data for the failed command's position in the batch. SqliteStateMachine uses the same key.
+    private const string PositionKey = "Graft.Position";
+
+    private readonly CommandBatch _batch = new();
     private readonly List<ResultSlot> _slots = [];
     private readonly HashSet<(ulong Session, ulong Sequence)> _numbers = [];
+    private bool _isApplying;
 
-    /// <summary>The batch passed to the state machine.</summary>
-    internal CommandBatch Batch { get; } = new();
-
-    /// <summary>Whether the state machine is applying the batch.</summary>
-    internal bool IsApplying { get; set; }
-
-    /// <summary>The result slot of each command, in batch order.</summary>
-    internal ReadOnlySpan<ResultSlot> Places => CollectionsMarshal.AsSpan(_slots);
+    internal int Count => _batch.Count;
 
     /// <param name="slot">The slot for the command's result.</param>
     /// <param name="command">The command.</param>
@@ -23,7 +21,7 @@ internal sealed class StagedCommands
     internal void Add(ResultSlot slot, ReadOnlyMemory<byte> command, in AppliedAt at)
     {
         _slots.Add(slot);
-        Batch.Add(command, at);
+        _batch.Add(command, at);
         if (slot.Session != 0)
         {
             _numbers.Add((slot.Session, slot.Sequence));
@@ -33,10 +31,56 @@ internal sealed class StagedCommands
     /// <summary>Whether the batch contains the command with this session and sequence number.</summary>
     internal bool Has(ulong session, ulong sequence) => _numbers.Contains((session, sequence));
 
+    /// <summary>Applies and clears the batch. Stores each result in its outcome and its session.</summary>
+    internal async ValueTask ApplyAsync(IStateMachine machine, ApplyWork work, SessionTable sessions)
+    {
+        if (_batch.Count == 0)
+        {
+            return;
+        }
+
+        _isApplying = true;
+        await machine.ApplyAsync(_batch);
+        _isApplying = false;
+        for (int i = 0; i < _batch.Count; i++)
+        {
+            (int position, ulong session, ulong sequence) = _slots[i];
+            EntryOutcome outcome = work.Outcomes[position] with
+            {
+                Answer = _batch.AnswerAt(Planted.FirstAnswerForAll ? 0 : i),
+            };
+            work.Outcomes[position] = outcome;
+            if (session != 0)
+            {
+                sessions.Record(session, sequence, outcome.Answer);
+            }
+        }
+
+        Clear();
+    }
+
+    /// <summary>
+    /// Returns the entries that may have caused a failure, or null if the batch wasn't being applied. A typed state
+    /// machine reports the exact command.
+    /// </summary>
+    internal (LogIndex First, LogIndex Last)? FindSuspects(Exception failure)
+    {
+        if (!_isApplying || _batch.Count == 0)
+        {
+            return null;
+        }
+
+        (int first, int last) =
+            failure is CommandFailedException known ? (known.Position, known.Position)
+            : failure.Data[PositionKey] is int position ? (position, position)
+            : (0, _batch.Count - 1);
+        return (_batch.At(first).Index, _batch.At(last).Index);
+    }
+
     internal void Clear()
     {
-        IsApplying = false;
-        Batch.Clear();
+        _isApplying = false;
+        _batch.Clear();
         _slots.Clear();
         _numbers.Clear();
     }

@@ -3,29 +3,30 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary><content>Serves queries against the state machine.</content></summary>
-internal sealed partial class Applier
+/// <summary>Runs the reads that an <see cref="Applier"/> has dequeued, and completes them.</summary>
+internal sealed class MachineQueries(
+    IStateMachine machine,
+    ApplierQueue queue,
+    IApplierHost host,
+    ApplyProgress progress
+)
 {
-    // All earlier entries must be committed. A read that needs this entry is submitted only after the entry is
-    // reported.
-    private async ValueTask CommitBesideReadsAsync(ApplyWork work, EntryId entry)
+    private readonly List<Task> _concurrent = [];
+
+    /// <summary>The queries from <see cref="StartConcurrent"/> that may still use the state machine.</summary>
+    internal IReadOnlyList<Task> Concurrent => _concurrent;
+
+    /// <summary>Starts a query that runs while applying continues. Only the apply loop may call this.</summary>
+    internal void StartConcurrent(PendingRead read)
     {
-        _queue.MayOvertake = true;
-        try
-        {
-            AnswerOvertaking();
-            await CommitAsync(work, entry);
-        }
-        finally
-        {
-            _queue.MayOvertake = false;
-        }
+        _concurrent.RemoveAll(static task => task.IsCompleted);
+        _concurrent.Add(AnswerConcurrentlyAsync(read));
     }
 
-    // Runs on any thread, and only starts the queries.
-    private void AnswerOvertaking()
+    /// <summary>Starts the queued queries that may run during the current request. Thread-safe.</summary>
+    internal void AnswerOvertaking()
     {
-        foreach (PendingRead read in _queue.TakeOvertaking())
+        foreach (PendingRead read in queue.TakeOvertaking())
         {
             _ = AnswerConcurrentlyAsync(read);
         }
@@ -40,13 +41,13 @@ internal sealed partial class Applier
         }
         catch (InvariantViolationException violation)
         {
-            _host.ApplierFailed(violation);
+            host.ApplierFailed(violation);
         }
     }
 
     // Only Graft's SQLite state machine can implement the interface.
     private static ValueTask<ReadOnlyMemory<byte>> QueryOwnAsync(
-        ILockingStateMachine machine,
+        ILockingStateMachine locking,
         ReadOnlyMemory<byte> query,
         PendingRead read
     )
@@ -54,7 +55,7 @@ internal sealed partial class Applier
 #pragma warning disable MA0100 // The scope belongs to this thread, and covers only the start of the query.
         using (InlineWork.EnterOwnCode())
         {
-            return machine.QueryAsync(query, read.Deadline, read.Cancellation);
+            return locking.QueryAsync(query, read.Deadline, read.Cancellation);
         }
 #pragma warning restore MA0100
     }
@@ -69,7 +70,7 @@ internal sealed partial class Applier
             return;
         }
 
-        bool isAlone = _queue.Reads == 0 && (_queue.ReadsRunning == 1 || read.Level == ReadConsistencyKind.Local);
+        bool isAlone = queue.Reads == 0 && (queue.ReadsRunning == 1 || read.Level == ReadConsistencyKind.Local);
         using (InlineWork.EnterOwnCode())
         using (isAlone ? InlineWork.Gather() : default)
         {
@@ -77,10 +78,11 @@ internal sealed partial class Applier
         }
     }
 
-    private async ValueTask AnswerAsync(PendingRead read)
+    /// <summary>Runs a read. Any failure fails the read, and only an invariant violation is also thrown.</summary>
+    internal async ValueTask AnswerAsync(PendingRead read)
     {
         // Read the index first: more entries may be applied while the query runs.
-        LogIndex applied = Applied.Index;
+        LogIndex applied = progress.Applied.Index;
         try
         {
             if (read.IsEnded)
@@ -88,13 +90,13 @@ internal sealed partial class Applier
                 return;
             }
 
-            if ((_wrong ?? (IsRebuilding ? _rebuilding!.Why : null)) is { } cause)
+            if (progress.ReadRefusal is { } cause)
             {
                 read.TryFail(new ReadFailedException(RejectReason.ApplyHalted, cause.Message));
                 return;
             }
 
-            read.Visit?.Invoke(_machine);
+            read.Visit?.Invoke(machine);
             if (read.Ask is { } ask)
             {
                 await ask(read.Cancellation);
@@ -102,8 +104,8 @@ internal sealed partial class Applier
 
             ReadOnlyMemory<byte> result =
                 read.Query is not { } query ? default
-                : _machine is ILockingStateMachine locking ? await QueryOwnAsync(locking, query, read)
-                : await _machine.QueryAsync(query, read.Cancellation);
+                : machine is ILockingStateMachine locking ? await QueryOwnAsync(locking, query, read)
+                : await machine.QueryAsync(query, read.Cancellation);
             Complete(read, applied, result);
         }
         catch (OperationCanceledException canceled)
@@ -128,7 +130,7 @@ internal sealed partial class Applier
         }
         finally
         {
-            _queue.EndAnswer(read);
+            queue.EndAnswer(read);
         }
     }
 }
