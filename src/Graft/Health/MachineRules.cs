@@ -65,9 +65,6 @@ internal static class MachineRules
     // rows.
     private static readonly TimeSpan OffsetMax = TimeSpan.FromSeconds(1);
 
-    // A leader whose fsync latency exceeds this occasionally loses leadership unnecessarily.
-    private static readonly TimeSpan FlushMax = TimeSpan.FromMilliseconds(250);
-
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
     {
         List<ClusterFacts.Report> disks = facts.Reports.FindAll(static each =>
@@ -120,7 +117,7 @@ internal static class MachineRules
             {
                 yield return stall.Disabling(member);
             }
-            else if (vitals.FlushSlow is { } slow && slow > FlushMax)
+            else if (vitals.FlushSlow is { } slow && DiskStatus.IsSlow(slow))
             {
                 yield return Flush
                     .Warning(

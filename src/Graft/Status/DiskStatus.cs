@@ -13,4 +13,8 @@ public sealed record DiskStatus(bool IsFull, string? Failure, TimeSpan OwesFor, 
 {
     /// <summary>What uses the disk, if it is full.</summary>
     internal DiskUsage? Usage { get; init; }
+
+    /// <summary>Whether the health evaluation and a status explanation report an fsync latency as slow.</summary>
+    /// <remarks>A leader with such a latency occasionally loses leadership unnecessarily.</remarks>
+    internal static bool IsSlow(TimeSpan flush) => flush > TimeSpan.FromMilliseconds(250);
 }

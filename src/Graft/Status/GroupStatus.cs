@@ -153,7 +153,10 @@ public sealed record GroupStatus
         && Disk.Failure is null
         && !Raft.IsRepairing
         && !AwaitsSnapshot
-        && (IsWitness || (Halted is null && !IsRestoring && ApplyLag <= StatusExplanation.ApplyLagMax));
+        && (IsWitness || (Halted is null && !IsRestoring && !IsApplyLagging));
+
+    /// <summary>Whether the backlog exceeds what is normal for a state machine that is fed in batches.</summary>
+    internal bool IsApplyLagging => ApplyLag > 1000;
 
     /// <summary>
     /// Returns a human-readable description of any problems and their remedies, most urgent first, and of the current

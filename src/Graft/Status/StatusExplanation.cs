@@ -6,14 +6,6 @@ namespace Graft;
 /// <summary>Describes a status in text: each problem and the remedy, most urgent first.</summary>
 internal static class StatusExplanation
 {
-    /// <summary>
-    /// An fsync that takes longer than this is reported as a cause of slow writes. Any disk that is suitable for a log
-    /// is faster.
-    /// </summary>
-    internal static readonly TimeSpan SlowFlush = TimeSpan.FromMilliseconds(100);
-
-    // The normal backlog of a state machine that is fed in batches. A larger backlog counts as lag.
-    internal const ulong ApplyLagMax = 1000;
     private const int LinkQueueMax = 1 << 20;
 
     internal static string Of(NodeId node, Exception failure) =>
@@ -173,7 +165,7 @@ internal static class StatusExplanation
 
     private static IEnumerable<string> OfLoad(GroupStatus status)
     {
-        if (status.Disk.LastFlush is { } flush && flush > SlowFlush)
+        if (status.Disk.LastFlush is { } flush && DiskStatus.IsSlow(flush))
         {
             yield return $"The last fsync took {Text(flush)}, and every write waits for an fsync. "
                 + "Check for other processes that use the disk, or use a faster disk.";
@@ -189,7 +181,7 @@ internal static class StatusExplanation
             yield return "The state machine is loading its state from disk or from a snapshot. "
                 + "Reads wait until loading completes.";
         }
-        else if (status is { ApplyLag: > ApplyLagMax, Halted: null, IsWitness: false })
+        else if (status is { IsApplyLagging: true, Halted: null, IsWitness: false })
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,

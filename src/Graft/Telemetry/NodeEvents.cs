@@ -16,6 +16,9 @@ namespace Graft;
 /// </remarks>
 internal sealed partial class NodeEvents : Actor
 {
+    // Any disk that is suitable for a log is faster.
+    private static readonly TimeSpan UnloggedFlushMax = TimeSpan.FromMilliseconds(100);
+
     private const int TopicLength = 40;
 
     private static readonly TimeSpan QuietMin = TimeSpan.FromSeconds(1);
@@ -88,7 +91,7 @@ internal sealed partial class NodeEvents : Actor
 
     internal void Flushed(FlushReport flush)
     {
-        if (flush.Elapsed > StatusExplanation.SlowFlush && RateLimit(1211) is { } omitted)
+        if (flush.Elapsed > UnloggedFlushMax && RateLimit(1211) is { } omitted)
         {
             Write(logger => Log.SlowFlush(logger, _node, flush.Elapsed.TotalMilliseconds, flush.Bytes, Since(omitted)));
         }

@@ -113,7 +113,15 @@ public sealed class StatusTests
 
     [Fact]
     public void A_slow_flush_is_named() =>
-        Says(Calm() with { Disk = Disk(lastFlush: TimeSpan.FromMilliseconds(250)) }, "The last fsync took 250 ms");
+        Says(Calm() with { Disk = Disk(lastFlush: TimeSpan.FromMilliseconds(251)) }, "The last fsync took 251 ms");
+
+    [Fact]
+    public void A_flush_that_the_health_evaluation_accepts_is_not_named()
+    {
+        GroupStatus status = Calm() with { Disk = Disk(lastFlush: TimeSpan.FromMilliseconds(250)) };
+
+        Assert.DoesNotContain("fsync", status.Explain(), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_halted_state_machine_is_named() =>
