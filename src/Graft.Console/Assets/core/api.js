@@ -25,6 +25,8 @@ export class ApiError extends Error {
 
 /** @type {Set<() => void>} */
 const loginWatchers = new Set();
+/** Counts successful logins. A 401 for a request that was sent before the latest one doesn't end the new session. */
+let logins = 0;
 
 /** @param {() => void} act Called whenever a node requires authentication. */
 export function onLoginNeeded(act) {
@@ -48,6 +50,7 @@ export const del = (path, options) => json('DELETE', path, options);
 export async function call(method, path, options = {}) {
   const { body, signal, timeout = 15000 } = options;
   const isPlain = body === undefined || typeof body === 'string' || body instanceof Blob;
+  const loginsBefore = logins;
   const controller = new AbortController();
   const timer = timeout > 0 ? setTimeout(() => controller.abort(), timeout) : undefined;
   const stop = () => controller.abort();
@@ -69,10 +72,14 @@ export async function call(method, path, options = {}) {
       throw new ApiError(await sentenceOf(response), response.status, response.headers);
     }
 
+    if (method === 'POST' && path === '/api/v1/login') {
+      logins++;
+    }
+
     return response;
   } catch (error) {
     if (error instanceof ApiError) {
-      if (error.status === 401 && !path.startsWith('/api/v1/login')) {
+      if (error.status === 401 && logins === loginsBefore && !path.startsWith('/api/v1/login')) {
         loginWatchers.forEach(act => act());
       }
 

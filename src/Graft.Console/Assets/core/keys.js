@@ -8,9 +8,8 @@ import { settings } from './settings.js';
 
 /** @type {Set<Shortcut>} */
 const shortcuts = new Set();
+/** The first key of a sequence. It never expires (https://www.w3.org/TR/WCAG22/#keyboard). */
 let pending = '';
-/** @type {ReturnType<typeof setTimeout> | undefined} */
-let timer;
 
 /**
  * @param {string} keys `?`, `g o` (a sequence), `Ctrl+K`.
@@ -48,7 +47,6 @@ export function listen() {
       return;
     }
 
-    clearTimeout(timer);
     const typed = pending && !isCombined ? `${pending} ${name}` : name;
     const found = [...shortcuts].find(each => each.keys === typed) ?? [...shortcuts].find(each => each.keys === name);
     if (found) {
@@ -57,7 +55,6 @@ export function listen() {
       found.act();
     } else {
       pending = [...shortcuts].some(each => each.keys.startsWith(`${name} `)) ? name : '';
-      timer = setTimeout(() => (pending = ''), 1500);
     }
   });
 }

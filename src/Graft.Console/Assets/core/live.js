@@ -59,6 +59,7 @@ let stream = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let waiting;
 let lastChange = 0;
+let isFetchingLogin = false;
 
 /** @param {() => void} act Called after each change. @returns {() => void} Unsubscribes. */
 export function watch(act) {
@@ -129,12 +130,32 @@ export async function start() {
 
 /** Fetches the current login again and restarts the event stream. */
 export async function refreshLogin() {
+  const before = live.login;
   try {
-    setLogin(await get('/api/v1/login', { timeout: 5000 }));
+    const login = await get('/api/v1/login');
+
+    // The response is outdated if the user has logged in meanwhile.
+    if (live.login === before || !live.login?.name) {
+      setLogin(login);
+    }
   } catch {
     // The event stream reports both the failure and the recovery.
     listen();
     changed();
+  }
+}
+
+/** Called for every event, so that a failed request is repeated for as long as the node is reachable. */
+async function fetchMissingLogin() {
+  const before = live.login;
+  if (!isFetchingLogin && (before === null || (before.required && before.name === null))) {
+    isFetchingLogin = true;
+    const login = await get('/api/v1/login').catch(() => null);
+    isFetchingLogin = false;
+    if (login && live.login === before) {
+      live.login = login;
+      changed();
+    }
   }
 }
 
@@ -158,7 +179,7 @@ export function setLogin(login) {
  * Fetches the status directly, because the first event is delayed while we check whether another tab has the stream.
  */
 async function lookOnce() {
-  const cluster = await get('/api/v1/cluster', { timeout: 5000 }).catch(() => null);
+  const cluster = await get('/api/v1/cluster').catch(() => null);
   if (cluster && live.cluster === null) {
     take('status', cluster);
     live.heard = Math.max(live.heard, Date.now());
@@ -228,18 +249,8 @@ function receive({ name, data, at = Date.now() }) {
     take(name, data);
     live.heard = Math.max(live.heard, at);
     live.refusal = '';
-    if (live.state !== 'live') {
-      live.state = 'live';
-      if (live.login === null || (live.login.required && live.login.name === null)) {
-        get('/api/v1/login').then(
-          login => {
-            live.login = login;
-            changed();
-          },
-          () => {},
-        );
-      }
-    }
+    live.state = 'live';
+    fetchMissingLogin();
   }
 
   if (name === 'status' && looks === (looks = looksOf(data)) && before === live.state) {

@@ -81,6 +81,15 @@ export class Context {
   }
 
   /**
+   * Reloads data periodically. A running request isn't replaced, because a slow node would then never complete one.
+   * @param {number} milliseconds
+   * @param {Loaded<any>} loaded
+   */
+  poll(milliseconds, loaded) {
+    this.every(milliseconds, () => loaded.isBusy || loaded.reload());
+  }
+
+  /**
    * Fetches data now and on each `reload()`. Responses to superseded requests are ignored.
    * @template T
    * @param {(signal: AbortSignal) => Promise<T>} fetch

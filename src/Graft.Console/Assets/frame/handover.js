@@ -1,7 +1,7 @@
 // @ts-check
 // Lets the user continue on another node when the node that serves this page fails.
 
-import { post } from '../core/api.js';
+import { ApiError, post } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { nodeName, span } from '../core/format.js';
 import { age, live, servingNode } from '../core/live.js';
@@ -15,13 +15,26 @@ let link = null;
 
 /** Keeps a fresh login link for other nodes, because this node can't issue one after a failure. */
 export function keepLink() {
-  const renew = async () => {
-    if (live.login?.required && live.login.name !== null && live.state === 'live') {
-      link = (await post('/api/v1/login/link').catch(() => null))?.link ?? null;
+  let owner = live.login;
+  let due = 0;
+  setInterval(async () => {
+    if (owner !== live.login) {
+      [owner, link, due] = [live.login, null, 0];
     }
-  };
-  setInterval(renew, renewal);
-  setTimeout(renew, 2000);
+
+    if (owner?.required && owner.name !== null && live.state === 'live' && Date.now() >= due) {
+      due = Date.now() + renewal;
+      try {
+        link = (await post('/api/v1/login/link')).link;
+      } catch (error) {
+        if (error instanceof ApiError && (error.status === 0 || error.status >= 500)) {
+          due = 0; // The node may be about to fail, so keep the previous link.
+        } else {
+          link = null;
+        }
+      }
+    }
+  }, 2000);
 }
 
 /** @param {string} address The node on which to open the same route. */

@@ -16,7 +16,7 @@ import { isReadOnly } from '../core/live.js';
 /** @type {import('../core/page.js').Create} */
 export default function activity(page) {
   const loaded = page.load(signal => get('/api/v1/activity', { signal }));
-  page.every(3000, () => loaded.reload());
+  page.poll(3000, loaded);
 
   /** @param {Work} work */
   const stop = work =>

@@ -64,10 +64,8 @@ export default function application(page) {
       ? (await call('GET', '/api/v1/program/output', { signal, query: { node: shown || null } })).text()
       : null,
   );
-  page.every(3000, () => {
-    loaded.isBusy || loaded.reload();
-    output.isBusy || output.reload();
-  });
+  page.poll(3000, loaded);
+  page.poll(3000, output);
 
   /** @param {Machine[]} nodes */
   const outputPanel = nodes =>

@@ -18,7 +18,7 @@ export default function backups(page) {
   const all = page.load(signal => get('/api/v1/cluster', { signal, query: { scope: 'all' } }));
   const archive = watchArchive(page);
   const choice = { form: 'db', isSmall: false, restored: '' };
-  page.every(15000, all.reload);
+  page.poll(15000, all);
 
   const undo = undoPanel(page);
   const isArchived = () => (all.data?.nodes ?? []).some((/** @type {any} */ node) => node.own?.vitals?.archive);

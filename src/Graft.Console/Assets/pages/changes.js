@@ -80,7 +80,7 @@ export default function changes(page) {
 
   // Only administrators may list the webhooks. Other users don't see the panel.
   const webhooks = page.load(async signal => (has('admin') ? get('/api/v1/webhooks', { signal }) : null));
-  page.every(5000, () => webhooks.reload());
+  page.poll(5000, webhooks);
 
   /** @param {AbortSignal} signal */
   const follow = async signal => {

@@ -4,7 +4,7 @@
 import { heading, notice, panel } from '../core/blocks.js';
 import { h } from '../core/dom.js';
 import { nodeName, plural } from '../core/format.js';
-import { live, mayChange } from '../core/live.js';
+import { live, mayChange, watch } from '../core/live.js';
 import { replace, to } from '../core/router.js';
 import { alarmList } from '../parts/alarms.js';
 import { verdict } from '../parts/health.js';
@@ -17,12 +17,14 @@ export default function members(page) {
   // The palette and other pages open a dialog through the URL: #/members?do=add
   const start = () => {
     const wanted = page.place.query.do;
-    if (wanted && mayChange('admin')) {
+    if (wanted && live.cluster && mayChange('admin')) {
+      delete page.place.query.do;
       replace(to('members'));
       wanted === 'add' ? addNode() : wanted === 'transfer' ? transferLeadership() : null;
     }
   };
   setTimeout(start);
+  page.onLeave(watch(start)); // The login and the status may arrive after the page has opened.
 
   return {
     isLive: true,

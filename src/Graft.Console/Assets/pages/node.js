@@ -23,7 +23,7 @@ export default function node(page) {
   const all = page.load(signal => get('/api/v1/cluster', { signal, query: { scope: 'all' } }));
   const status = page.load(signal => get('/status', { signal }));
   const snapshot = page.load(signal => get('/api/v1/snapshots', { signal }));
-  page.every(5000, all.reload);
+  page.poll(5000, all);
 
   /** @param {number} step */
   const other = step => {

@@ -34,7 +34,7 @@ export default function statements(page) {
   /** @type {Map<string, import('../core/dom.js').Child>} */
   const plans = new Map();
   const loaded = page.load(signal => get('/api/v1/statements', { query: { order, count: 200 }, signal }));
-  page.every(10_000, () => loaded.reload());
+  page.poll(10_000, loaded);
 
   /** @param {Cost} cost */
   const open = cost => {

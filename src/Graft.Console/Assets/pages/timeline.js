@@ -43,7 +43,7 @@ export default function timeline(page) {
   let reign = reignNow();
   const loaded = page.load(signal => get('/api/v1/timeline', { signal, query: { count: 500 } }));
   page.onLeave(onResync(loaded.reload));
-  page.every(15000, loaded.reload);
+  page.poll(15000, loaded);
 
   const all = () => {
     const newer = /** @type {Happening[]} */ (loaded.data?.events ?? []);

@@ -17,7 +17,7 @@ const labels = { verified: 'Verified', unverified: 'Not verified yet', failing: 
 /** Loads the archive's state, and keeps it current. @param {import('../core/page.js').Context} page */
 export function watchArchive(page) {
   const archive = page.load(signal => get('/api/v1/archive', { signal, query: { brief: true } }));
-  page.every(10000, archive.reload);
+  page.poll(10000, archive);
   return archive;
 }
 

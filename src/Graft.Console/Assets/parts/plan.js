@@ -1,13 +1,14 @@
 // @ts-check
 // Membership change dialogs: they show the server's dry run first, then make the change.
 
-import { ApiError, post, sentence } from '../core/api.js';
+import { ApiError, post } from '../core/api.js';
 import { command, notice } from '../core/blocks.js';
 import { ask, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { nodeName, plural } from '../core/format.js';
 import { live, member, servingNode, withNames } from '../core/live.js';
 import { slowestOf } from './health.js';
+import { Preview } from './preview.js';
 
 /**
  * @typedef {{ id: string, role: string }} Seat
@@ -95,28 +96,16 @@ export function planTable(plan, isRemoval = false) {
 export function changeMember(verb, node) {
   const name = nodeName(node);
   const { title, action, done, text } = words[verb];
-  /** @type {Plan | null} */
-  let plan = null;
-  let failure = '';
-  /** @type {() => void} */
-  let update = () => {};
+  const preview = new Preview(
+    () => post('/api/v1/members', { [verb]: [node.id] }, { query: { dry_run: true } }),
+    (/** @type {Plan} */ plan) => plan.refusal === null,
+  );
 
-  const makePlan = async () => {
-    [plan, failure] = [null, ''];
-    try {
-      plan = await post('/api/v1/members', { [verb]: [node.id] }, { query: { dry_run: true } });
-    } catch (error) {
-      failure = sentence(error);
-    }
-
-    update();
-  };
-
-  makePlan();
   return ask({
     title: named(title, name),
     body: redraw => {
-      update = redraw;
+      preview.changed = redraw;
+      const { plan, failure } = preview;
       return [
         h('p', text),
         plan
@@ -132,17 +121,17 @@ export function changeMember(verb, node) {
       ];
     },
     action: named(action, name),
-    isReady: () => plan !== null && plan.refusal === null,
+    isReady: () => preview.isReady,
     isDangerous: verb === 'remove',
     typed: verb === 'remove' ? name : undefined,
     act: async signal => {
       try {
-        const expected = /** @type {Plan} */ (plan).expected;
+        const expected = /** @type {Plan} */ (preview.plan).expected;
         const change = { [verb]: [node.id], expected, ...(verb === 'remove' ? { stop_removed: true } : {}) };
         await post('/api/v1/members', change, { signal, timeout: 30000 });
       } catch (error) {
         if (error instanceof ApiError && error.status === 409) {
-          makePlan();
+          preview.restart();
           throw new Error('Cluster membership has changed. Review the updated preview above, then try again.');
         }
 
@@ -151,7 +140,7 @@ export function changeMember(verb, node) {
 
       tell(named(done, name));
     },
-  });
+  }).finally(() => preview.stop());
 }
 
 /**
@@ -161,25 +150,11 @@ export function changeMember(verb, node) {
 export function transferLeadership(first) {
   const voters = (live.cluster?.nodes ?? []).filter(node => node.role === 'voter' && !node.leads);
   let chosen = first?.id ?? '';
-  /** @type {{ to: string | null, lag: number | null, why_not: string | null } | null} */
-  let plan = null;
-  let failure = '';
-  /** @type {() => void} */
-  let update = () => {};
   const body = () => (chosen ? { to: chosen } : undefined);
-
-  const makePlan = async () => {
-    const asked = chosen;
-    [plan, failure] = [null, ''];
-    try {
-      const answer = await post('/api/v1/leader', body(), { query: { dry_run: true } });
-      plan = asked === chosen ? answer : plan;
-    } catch (error) {
-      failure = sentence(error);
-    }
-
-    update();
-  };
+  const preview = new Preview(
+    () => post('/api/v1/leader', body(), { query: { dry_run: true } }),
+    (/** @type {{ to: string | null, why_not: string | null }} */ plan) => plan.why_not === null,
+  );
 
   /** @param {string} id @param {string} name @param {string} hint */
   const choice = (id, name, hint) =>
@@ -192,18 +167,18 @@ export function transferLeadership(first) {
         checked: chosen === id,
         onchange: () => {
           chosen = id;
-          makePlan();
+          preview.restart();
         },
       }),
       h('span', name, h('span.quiet', ` ${hint}`)),
     );
 
-  makePlan();
   return ask({
     title: 'Transfer leadership',
     isLive: true,
     body: redraw => {
-      update = redraw;
+      preview.changed = redraw;
+      const { plan, failure } = preview;
       return [
         h('p', 'Writes pause briefly during the transfer. No writes are lost.'),
         h(
@@ -227,10 +202,10 @@ export function transferLeadership(first) {
       ];
     },
     action: 'Transfer leadership',
-    isReady: () => plan !== null && plan.why_not === null,
+    isReady: () => preview.isReady,
     act: async signal => {
       const { leader } = await post('/api/v1/leader', body(), { signal });
       tell(`${nodeName(member(leader))} is now the leader`);
     },
-  });
+  }).finally(() => preview.stop());
 }
