@@ -22,11 +22,9 @@ public sealed class ApplicationTests(Browser browser)
     [Fact]
     public async Task The_page_shows_the_machines_and_the_output_and_selects_a_database()
     {
-        await using GraftTestServer node = await GraftTestServer.StartAsync(
-            new() { Sql = Shop.Sql },
-            TestContext.Current.CancellationToken
-        );
+        await using GraftTestServer node = await SingleNode.StartAsync(Shop.Sql);
         await using BrowserSession visit = await browser.OpenAsync(new($"http://{node.Server.Address}"));
+        await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
         await visit.Page.RouteAsync("**/api/v1/login", static async route =>
         {
             JsonNode login = JsonNode.Parse(await (await route.FetchAsync()).TextAsync())!;

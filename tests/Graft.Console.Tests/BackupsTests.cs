@@ -16,9 +16,8 @@ public sealed partial class BackupsTests(Browser browser) : IDisposable
     public async Task The_page_shows_the_restorable_range_and_previews_the_undo_of_a_found_write()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using GraftTestServer node = await GraftTestServer.StartAsync(
-            new() { Sql = Shop.Sql, Configure = options => options.Archive = _archive.FullName },
-            cancellation
+        await using GraftTestServer node = await SingleNode.StartAsync(Shop.Sql, options =>
+            options.Archive = _archive.FullName
         );
         await node.Server.Database.ExecuteAsync(
             new SqlRequest([new SqlStatement("DELETE FROM invoice")]),

@@ -25,7 +25,7 @@ public sealed class Browser : IAsyncLifetime
         {
             Assertions.SetDefaultExpectTimeout(Patience);
             _driver = await Playwright.CreateAsync();
-            _browser = await _driver.Chromium.LaunchAsync(new() { ExecutablePath = program });
+            _browser = await _driver.Chromium.LaunchAsync(new() { ExecutablePath = program, Timeout = Patience });
         }
     }
 

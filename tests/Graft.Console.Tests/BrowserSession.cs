@@ -9,6 +9,11 @@ namespace Graft.Pages.Tests;
 /// </summary>
 internal sealed class BrowserSession : IAsyncDisposable
 {
+    private const string NameOf = """
+        at => (at.getAttribute('aria-label') ?? at.labels?.[0]?.innerText ?? at.innerText ?? '')
+          .trim().replace(/\s+/g, ' ')
+        """;
+
     private static readonly string[] ColourRules = ["color-contrast"];
 
     private readonly ConcurrentQueue<string> _errors = new();
@@ -84,17 +89,7 @@ internal sealed class BrowserSession : IAsyncDisposable
     /// <summary>Waits for a control, focuses it using only the Tab key, and presses a key on it.</summary>
     internal async Task TabToAsync(string name, string key)
     {
-        const string NameOf = """
-            at => (at.getAttribute('aria-label') ?? at.labels?.[0]?.innerText ?? at.innerText ?? '')
-              .trim().replace(/\s+/g, ' ')
-            """;
-        await Page.WaitForFunctionAsync(
-            $$"""
-            name => [...document.querySelectorAll('a[href], button, input, select, textarea, [tabindex="0"]')]
-              .some(each => !each.disabled && each.checkVisibility() && ({{NameOf}})(each) === name)
-            """,
-            name
-        );
+        await WaitForControlAsync(name);
         var passed = new List<string>();
         while (passed.Count < 80)
         {
@@ -143,6 +138,30 @@ internal sealed class BrowserSession : IAsyncDisposable
     {
         await Context.DisposeAsync();
         Assert.DoesNotContain(_errors, error => !Expects(error));
+    }
+
+    private async Task WaitForControlAsync(string name)
+    {
+        try
+        {
+            // The controls behind a dialog are visible, but can't be focused.
+            await Page.WaitForFunctionAsync(
+                $$"""
+                name => [...(document.querySelector('dialog[open]') ?? document)
+                  .querySelectorAll('a[href], button, input, select, textarea, [tabindex="0"]')]
+                  .some(each => !each.disabled && each.checkVisibility() && ({{NameOf}})(each) === name)
+                """,
+                name
+            );
+        }
+        catch (TimeoutException timeout)
+        {
+            string text = await Page.EvaluateAsync<string>("() => document.body.innerText");
+            throw new TimeoutException($"{Page.Url} has no enabled control '{name}'. Its text is:\n{text}", timeout);
+        }
+
+        // A new page or a closed dialog moves the focus within two frames.
+        await Page.EvaluateAsync("() => new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))");
     }
 
     private void Watch(IPage page)

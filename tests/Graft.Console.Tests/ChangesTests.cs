@@ -11,7 +11,7 @@ public sealed class ChangesTests(Browser browser)
     public async Task A_change_appears_live_and_markup_stays_text()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using GraftTestServer server = await GraftTestServer.StartAsync(new() { Sql = Shop.Sql }, cancellation);
+        await using GraftTestServer server = await SingleNode.StartAsync(Shop.Sql);
         SqliteDatabase database = server.Server.Database;
         await using BrowserSession visit = await browser.OpenAsync(new Uri($"http://{server.Server.Address}"));
         await visit.GoAsync("#/changes", "Row changes");

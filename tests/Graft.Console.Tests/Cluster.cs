@@ -12,7 +12,7 @@ internal sealed class Cluster : IAsyncDisposable
 
     private Cluster(string? secretFile) => _secretFile = secretFile;
 
-    /// <summary>Starts a cluster of voters. The first node is the leader.</summary>
+    /// <summary>Starts a cluster of voters. Any of them may be the leader.</summary>
     /// <param name="voters">The number of voters.</param>
     /// <param name="secretFile">The cluster's secret file, or null for no authentication.</param>
     internal static async Task<Cluster> StartAsync(int voters, string? secretFile = null)

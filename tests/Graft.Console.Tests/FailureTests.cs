@@ -40,14 +40,34 @@ public sealed class FailureTests(Browser browser, Shop shop)
     }
 
     [Fact]
+    public async Task A_link_opens_its_dialog_although_the_login_arrives_after_the_page()
+    {
+        await using BrowserSession visit = await browser.OpenAsync(shop.Address);
+        await visit.Page.GotoAsync("about:blank");
+        var isPageOpen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await visit.Page.RouteAsync("**/api/v1/login", async route =>
+        {
+            await isPageOpen.Task;
+            await route.ContinueAsync();
+        });
+
+        await visit.Page.GotoAsync(visit.Root + "#/members?do=add");
+        await Assertions.Expect(visit.Heading("Members")).ToBeVisibleAsync();
+        isPageOpen.SetResult();
+
+        await Assertions.Expect(visit.Page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Add a node");
+    }
+
+    [Fact]
     public async Task Twelve_tabs_share_one_stream_of_events()
     {
         await using BrowserSession visit = await browser.OpenAsync(shop.Address);
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
-        var streams = new EventStreams(visit.Context);
 
-        // The first tab's stream may have opened before counting began, so reload it.
-        await visit.Page.ReloadAsync();
+        // Begin counting while no page can have a stream.
+        await visit.Page.GotoAsync("about:blank");
+        var streams = new EventStreams(visit.Context);
+        await visit.Page.GotoAsync(visit.Root.ToString());
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
 
         await Task.WhenAll(

@@ -28,27 +28,29 @@ public sealed class KeyboardTests(Browser browser)
         await visit.TabToAsync("Promote node3", "Enter");
         await Assertions.Expect(visit.Button("Make leader node3")).ToBeVisibleAsync();
 
-        await visit.TabToAsync("Make leader node2", "Enter");
+        // Either of the first two nodes may have won an election by now.
+        await visit.TabToAsync("Make leader node3", "Enter");
         await Assertions
             .Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Transfer leadership" }))
             .ToBeEnabledAsync();
         await keys.PressAsync("Enter");
         await Assertions.Expect(visit.Button("Make leader node1")).ToBeVisibleAsync();
+        await Assertions.Expect(visit.Button("Make leader node2")).ToBeVisibleAsync();
+        await Assertions.Expect(visit.Button("Make leader node3")).Not.ToBeVisibleAsync();
 
-        await visit.TabToAsync("Remove node3", "Enter");
+        await visit.TabToAsync("Remove node2", "Enter");
         await Assertions.Expect(dialog.GetByRole(AriaRole.Table)).ToBeVisibleAsync();
-        await keys.TypeAsync("node3");
+        await keys.TypeAsync("node2");
+        await Assertions.Expect(dialog.GetByRole(AriaRole.Button, new() { Name = "Remove node2" })).ToBeEnabledAsync();
         await keys.PressAsync("Enter");
         await Assertions.Expect(dialog).Not.ToBeVisibleAsync();
-        await Assertions.Expect(visit.Button("Remove node3")).Not.ToBeVisibleAsync();
+        await Assertions.Expect(visit.Button("Remove node2")).Not.ToBeVisibleAsync();
     }
 
     [Fact]
     public async Task A_file_is_restored_a_row_changed_a_backup_made_and_all_data_replaced()
     {
-        await using GraftTestServer server = await GraftTestServer.StartAsync(
-            cancellation: TestContext.Current.CancellationToken
-        );
+        await using GraftTestServer server = await SingleNode.StartAsync();
         await using BrowserSession visit = await browser.OpenAsync(new Uri($"http://{server.Server.Address}"));
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
         ILocator dialog = visit.Page.GetByRole(AriaRole.Dialog);
@@ -100,9 +102,8 @@ public sealed class KeyboardTests(Browser browser)
     public async Task Login_and_logout_work_and_login_loads_the_requested_page()
     {
         using var secret = new SecretFile();
-        await using GraftTestServer server = await GraftTestServer.StartAsync(
-            new() { Sql = Shop.Sql, Configure = options => options.SecretFile = secret.Path },
-            TestContext.Current.CancellationToken
+        await using GraftTestServer server = await SingleNode.StartAsync(Shop.Sql, options =>
+            options.SecretFile = secret.Path
         );
         await using BrowserSession visit = await browser.OpenAsync(new Uri($"http://{server.Server.Address}"));
         visit.Expects = static error => error.StartsWith("Failed to load resource", StringComparison.Ordinal);

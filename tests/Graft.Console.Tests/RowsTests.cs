@@ -19,8 +19,7 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
     private GraftTestServer? _server;
 
     /// <summary>Starts a dedicated server, because these tests modify its rows.</summary>
-    public async ValueTask InitializeAsync() =>
-        _server = await GraftTestServer.StartAsync(new() { Sql = Sql }, TestContext.Current.CancellationToken);
+    public async ValueTask InitializeAsync() => _server = await SingleNode.StartAsync(Sql);
 
     /// <summary>Stops the server.</summary>
     public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? default;

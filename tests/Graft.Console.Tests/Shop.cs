@@ -29,10 +29,7 @@ public sealed class Shop : IAsyncLifetime
 
     /// <summary>Starts the server.</summary>
     public async ValueTask InitializeAsync() =>
-        _server = await GraftTestServer.StartAsync(
-            new() { Sql = Sql, Configure = static options => options.Name = "node1" },
-            TestContext.Current.CancellationToken
-        );
+        _server = await SingleNode.StartAsync(Sql, static options => options.Name = "node1");
 
     /// <summary>Stops the server.</summary>
     public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? default;
