@@ -37,11 +37,13 @@ public sealed class WordsExampleTests : IDisposable
         await program.InstallAsync("GrpcJs", Bound);
         await using WordNodes nodes = await WordNodes.StartAsync(Bound);
         string proto = Path.Join(SourceTree.Root, "src/Graft.Grpc/Protos/graft/v1/graft.proto");
-        using var watcher = new GraftGrpcClient(new GraftGrpcClientOptions { Addresses = { nodes.Served[1] } });
+        using var watcher = new GraftGrpcClient(
+            new GraftGrpcClientOptions { Addresses = { nodes.Served[1] }, AttemptTimeout = HangLimit.Duration }
+        );
 
         Task<(int Code, string Said)> run = program.RunAsync(
             "node",
-            ["check.mjs", proto, .. nodes.Served.Select(static node => node.Authority)],
+            ["check.mjs", proto, HangLimit.Argument, .. nodes.Served.Select(static node => node.Authority)],
             Bound
         );
         await Poll.UntilAsync(async () => run.IsCompleted || await CountAsync(watcher) >= 60);
@@ -72,7 +74,8 @@ public sealed class WordsExampleTests : IDisposable
         await using var caller = ExampleProcess.Start(
             "Words",
             ["say", .. words, .. nodes.Served.Select(static node => node.OriginalString)],
-            ("Words_DefaultTimeout", HangLimit.Duration.ToString("c"))
+            ("Words_DefaultTimeout", HangLimit.Duration.ToString("c")),
+            ("Words_AttemptTimeout", HangLimit.Duration.ToString("c"))
         );
         return await caller.AssertEndedAsync(0, Bound);
     }

@@ -1,5 +1,5 @@
 // Sends words to a cluster, using only graft.proto and the gRPC library's own retries when a node fails. Runs until the
-// file "lost" signals the failure. Arguments: graft.proto and the node addresses.
+// file "lost" signals the failure. Arguments: graft.proto, the timeout of a call ("60s") and the node addresses.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import assert from 'node:assert/strict';
@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 
-const [proto, ...nodes] = process.argv.slice(2);
+const [proto, timeout, ...nodes] = process.argv.slice(2);
 const { graft } = grpc.loadPackageDefinition(loader.loadSync(proto, { longs: String, enums: String, defaults: true }));
 
 // Each write has a sequence number, so the library can retry it automatically.
@@ -31,7 +31,7 @@ const group = new graft.v1.Group(`ipv4:${nodes.join(',')}`, grpc.credentials.cre
 });
 
 const call = (method, request) => new Promise((resolve, reject) => {
-  const deadline = Date.now() + 20_000;
+  const deadline = Date.now() + 1000 * parseInt(timeout, 10);
   group[method](request, { deadline }, (error, response) => (error ? reject(error) : resolve(response)));
 });
 
