@@ -1,4 +1,5 @@
 using System.IO.MemoryMappedFiles;
+using Graft.Testing;
 using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Supervisor.Tests;
@@ -27,6 +28,7 @@ public sealed class WriteTrackingTests : IDisposable
     {
         Directory.CreateDirectory(PathOf(""));
         File.WriteAllBytes(PathOf("old"), new byte[100_000]);
+        Poll.Until(() => !IsRecentlyChanged("old"));
         _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
         _node = _folder.StartWith([], "python3", "-B", "-c", Interpreter);
     }
@@ -323,6 +325,15 @@ public sealed class WriteTrackingTests : IDisposable
     private string PathOf(string name) => Path.Join(_folder.Folder, "data", name);
 
     private long Size(string name) => new FileInfo(PathOf(name)) is { Exists: true } file ? file.Length : 0;
+
+    // The supervisor reports the whole file if its coarse timestamp is too close to the start of the run.
+    private bool IsRecentlyChanged(string name)
+    {
+        FileStatus status = DatabasePath.Examine(System.Text.Encoding.UTF8.GetBytes(PathOf(name)));
+        var file = new WrittenFile(status.Identity) { TakenNs = WrittenFile.NowNs };
+        file.OnWatched(status.ChangedNs);
+        return !file.Ranges.IsEmpty;
+    }
 
     // File timestamps come from a coarse clock, so the first write may not appear to be newer.
     private void OverwriteFromOutside()
