@@ -15,12 +15,13 @@ internal sealed class SlowClock : TimeProvider
 
     private readonly Lock _gate = new();
     private (long Real, long Own, int Divisor) _since = (0, 0, 1);
+    private long _stepMax = long.MaxValue;
 
     public override long GetTimestamp()
     {
         lock (_gate)
         {
-            return _since.Own + ((System.GetTimestamp() - _since.Real) / _since.Divisor);
+            return _since.Own + (Math.Min(System.GetTimestamp() - _since.Real, _stepMax) / _since.Divisor);
         }
     }
 
@@ -44,6 +45,19 @@ internal sealed class SlowClock : TimeProvider
             long own = GetTimestamp();
             _since = (System.GetTimestamp(), own, isSlow ? Factor : 1);
         }
+    }
+
+    /// <summary>Runs at the real speed, but counts a stall of the process or its thread pool as only 20 ms.</summary>
+    /// <returns>The timer that keeps the clock running.</returns>
+    internal ITimer IgnoreStalls()
+    {
+        lock (_gate)
+        {
+            SetSlow(false);
+            _stepMax = TimestampFrequency / 50;
+        }
+
+        return System.CreateTimer(_ => SetSlow(false), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(10));
     }
 
     private void SkipTo(long timestamp)
