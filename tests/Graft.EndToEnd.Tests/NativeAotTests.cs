@@ -83,6 +83,7 @@ public sealed class NativeAotTests : IAsyncDisposable
             "-nodeReuse:false",
             "-p:PublishAot=true",
             "-p:Optimize=false",
+            "-p:NativeDebugSymbols=false",
             "-p:RunAnalyzers=false"
         );
         return Path.Join(output, OperatingSystem.IsWindows() ? $"{Project}.exe" : Project);
