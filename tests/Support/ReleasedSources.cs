@@ -8,6 +8,9 @@ internal sealed class ReleasedSources
     // Tests run in parallel, and all builds of a release share one tree.
     private static readonly SemaphoreSlim BuildLock = new(1);
 
+    // The output of each successful build command, guarded by BuildLock. Even an up-to-date build takes many seconds.
+    private static readonly Dictionary<string, string> BuildOutputs = new(StringComparer.Ordinal);
+
     private readonly string _root;
 
     private ReleasedSources(string root) => _root = root;
@@ -46,11 +49,11 @@ internal sealed class ReleasedSources
         File.Copy(Path.Join(SourceTree.Root, file), added, overwrite: true);
     }
 
-    /// <summary>Builds a project.</summary>
+    /// <summary>Builds a project, unless this process has already built it.</summary>
     /// <returns>The path of the built assembly.</returns>
     internal async Task<string> BuildAsync(string project, CancellationToken cancellation)
     {
-        await RunExclusivelyAsync(
+        await RunOnceAsync(
             "dotnet",
             cancellation,
             "build",
@@ -72,7 +75,7 @@ internal sealed class ReleasedSources
     /// <returns>The path of the package.</returns>
     internal async Task<string> BuildDebianPackageAsync(CancellationToken cancellation)
     {
-        string output = await RunExclusivelyAsync(
+        string output = await RunOnceAsync(
             "env",
             cancellation,
             "DPKG_DEB_COMPRESSOR_TYPE=gzip",
@@ -147,16 +150,19 @@ internal sealed class ReleasedSources
         );
     }
 
-    private async Task<string> RunExclusivelyAsync(
-        string program,
-        CancellationToken cancellation,
-        params string[] arguments
-    )
+    private async Task<string> RunOnceAsync(string program, CancellationToken cancellation, params string[] arguments)
     {
         await BuildLock.WaitAsync(cancellation);
         try
         {
-            return await RunAsync(program, _root, cancellation, arguments);
+            string command = $"{_root} {program} {string.Join(' ', arguments)}";
+            if (!BuildOutputs.TryGetValue(command, out string? output))
+            {
+                output = await RunAsync(program, _root, cancellation, arguments);
+                BuildOutputs.Add(command, output);
+            }
+
+            return output;
         }
         finally
         {
