@@ -34,13 +34,17 @@ public sealed class BuiltPackages : IDisposable
                 """
                 made() {
                   local path
-                  [[ -f $SHARED/$1 ]] || { path=$("$GRAFT/package" "$1" | tail -n 1) && echo "$path" >"$SHARED/$1"; }
+                  [[ -f $SHARED/$1 ]] ||
+                    { path=$(env $GRAFT_TEST_TUNING "$GRAFT/package" "$1" | tail -n 1) && echo "$path" >"$SHARED/$1"; }
                   cat "$SHARED/$1"
                 }
                 """,
                 ""
             )
         );
+
+        // ./test tunes the runtime for the builds, but the packaged programs must work without that tuning.
+        session.Type(new PageCommand("for setting in $GRAFT_TEST_TUNING; do unset \"${setting%%=*}\"; done", ""));
 
         // Remove the wrapper around the build output, so that only the packaged program is tested.
         session.Type(new PageCommand("rm graft", ""));
