@@ -18,13 +18,18 @@ internal sealed class SocketListener : IListener
 
     public NodeAddress Address { get; }
 
+    /// <summary>Tests replace this to produce the errors of other systems.</summary>
+    internal Func<Socket, CancellationToken, ValueTask<Socket>> Accept { get; init; } =
+        static (listener, cancellation) => listener.AcceptAsync(cancellation);
+
     public async ValueTask<IConnection?> AcceptAsync(CancellationToken cancellation)
     {
         while (true)
         {
+            Socket? socket = null;
             try
             {
-                Socket socket = await _socket.AcceptAsync(cancellation);
+                socket = await Accept(_socket, cancellation);
                 socket.NoDelay = true;
                 PolledStream? polled = SocketPoller.Shared is { } poller ? new PolledStream(poller, socket) : null;
                 return new SocketConnection(socket, _tls, _certificates, dialed: null, polled);
@@ -33,12 +38,21 @@ internal sealed class SocketListener : IListener
                 when (_isClosed && exception is SocketException or ObjectDisposedException or OperationCanceledException
                 )
             {
+                socket?.Dispose();
                 return null;
             }
             catch (SocketException exception)
-                when (exception.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted)
+                when (socket is not null
+                    || exception.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted
+                )
             {
-                // The remote side closed the connection before the accept completed.
+                // The remote side closed the connection before the accept completed. macOS accepts such a connection,
+                // and then rejects its socket options (dotnet/runtime#38900).
+                socket?.Dispose();
+            }
+            catch (ArgumentException) when (socket is null)
+            {
+                // On macOS, such a connection to an IPv6 listener has an invalid address (dotnet/runtime#121848).
             }
             catch (SocketException exception)
             {
