@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 
 namespace Graft.Cli;
 
@@ -123,17 +124,20 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
 
     private StreamWriter Pipe(string command) => (_program = Start(command, takesInput: true)).StandardInput;
 
-    private static Process Start(string command, bool takesInput) =>
-        Process.Start(
-            new ProcessStartInfo(
-                OperatingSystem.IsWindows() ? "cmd" : "/bin/sh",
-                [OperatingSystem.IsWindows() ? "/c" : "-c", command]
-            )
-            {
-                RedirectStandardInput = takesInput,
-                UseShellExecute = false,
-            }
-        )!;
+    private static Process Start(string command, bool takesInput)
+    {
+        // cmd doesn't understand the escapes in an argument list. With /s, it removes only the outer quotes.
+        ProcessStartInfo start = OperatingSystem.IsWindows()
+            ? new("cmd", $"/s /c \"{command}\"")
+            : new("/bin/sh", ["-c", command]);
+        if (takesInput)
+        {
+            // The default on Windows is the console's code page, which lacks most characters.
+            (start.RedirectStandardInput, start.StandardInputEncoding) = (true, new UTF8Encoding(false));
+        }
+
+        return Process.Start(start)!;
+    }
 
     private async Task CloseAsync()
     {
