@@ -232,6 +232,16 @@ public sealed class RunTests
         Assert.Contains("graft exec -- PROGRAM", graft.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Exec_is_refused_where_graft_run_is_unsupported()
+    {
+        Assert.SkipWhen(SuperviseVerb.WhyNot is null, "This platform supports graft run.");
+
+        TestTerminal graft = await new TestTerminal().ExpectAsync((int)FailureCode.Usage, "exec", "--", "program");
+
+        Assert.Contains("requires Linux", graft.Error, StringComparison.Ordinal);
+    }
+
     private static TimeSpan ElectionOf(params string[] typed)
     {
         var options = new NodeOptions();

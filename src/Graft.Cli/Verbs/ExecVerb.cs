@@ -64,6 +64,11 @@ internal static class ExecVerb
             );
         }
 
+        if (SuperviseVerb.WhyNot is { } reason)
+        {
+            throw Failure.Usage(reason, "graft help connect");
+        }
+
         string data = Find(run.Text(Data, SettingCatalog.Data));
         if (TrialNode.FindCopy(data) is { } copy && TrialCopy.Inside(copy, Environment.CurrentDirectory) is null)
         {
