@@ -1,6 +1,7 @@
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
+using Graft.Storage;
 
 namespace Graft.Server;
 
@@ -211,14 +212,19 @@ internal sealed class NodeHealthCollector : IDisposable
 
     private static NodeVitals WithDisk(NodeVitals vitals, string directory)
     {
+        // A server on a MemoryDisk may have no directory.
+        DiskCapacity disk = Directory.Exists(directory) ? DiskCapacity.Of(directory) : DiskCapacity.Unknown;
+        if (disk == DiskCapacity.Unknown)
+        {
+            return vitals;
+        }
+
         try
         {
-            // Except on Windows, DriveInfo accepts any path on the disk.
-            var disk = new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(directory)! : directory);
             return vitals with
             {
-                DiskFree = disk.AvailableFreeSpace,
-                DiskSize = disk.TotalSize,
+                DiskFree = disk.FreeBytes,
+                DiskSize = disk.TotalBytes,
                 DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), file =>
                     IsOfDatabase(file, vitals.ReplicatesEffects == true)
                 ),
