@@ -33,12 +33,13 @@ public sealed class FollowTests
             var heard = new FirstLine();
             Terminal terminal = new TestTerminal().Terminal with { Time = time, Out = heard };
 
+            // The timeout ends the command in virtual time, but also limits connecting in real time.
             Task<int> following = GraftProgram.RunAsync(
-                [.. command, "--timeout", "3s", "-c", server.Address.ToString()],
+                [.. command, "--timeout", HangLimit.Argument, "-c", server.Address.ToString()],
                 terminal
             );
             await heard.Come;
-            while (time.Elapsed < TimeSpan.FromSeconds(3))
+            while (time.Elapsed < HangLimit.Duration)
             {
                 List<Action> due = time.MoveToNext();
                 Assert.NotEmpty(due);

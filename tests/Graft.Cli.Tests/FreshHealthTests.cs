@@ -27,8 +27,8 @@ public sealed class FreshHealthTests : IAsyncDisposable
 
         await _cluster.Servers[1].DisposeAsync();
         string[] results = await Task.WhenAll(
-            _cluster.RunAsync("status", "-o", "table"),
-            _cluster.RunAsync("status", "--check"),
+            _cluster.RunAsync("status", "-o", "table", "--timeout", HangLimit.Argument),
+            _cluster.RunAsync("status", "--check", "--timeout", HangLimit.Argument),
             _cluster.RunAsync("doctor"),
             _cluster.RunAsync("leader", "node1", "--dry-run"),
             _cluster.RunAsync("leader", "--step-down", "--dry-run"),
@@ -157,7 +157,7 @@ public sealed class FreshHealthTests : IAsyncDisposable
 
         async Task<string> CheckAsync()
         {
-            string result = await _cluster.RunAsync("status", "--check", "--json");
+            string result = await _cluster.RunAsync("status", "--check", "--json", "--timeout", HangLimit.Argument);
             Assert.Matches("^8 (?s:.*)\"passed\": ?false,\\s*\"summary\": ?\"(WARNING|CRITICAL) ", result);
             return result;
         }

@@ -64,7 +64,7 @@ public sealed class NodeHttpTests
 
             int code = await GraftProgram.RunAsync(
                 ["log", "inspect", "--grep", "needle", "--json", "-c", server.Address.ToString()],
-                new TestTerminal().Terminal with
+                new TestTerminal().ForRealCluster with
                 {
                     Out = writer,
                 }

@@ -31,6 +31,18 @@ internal sealed partial class TestTerminal
             Simulated = Simulated,
         };
 
+    /// <summary>The terminal for a command that needs a real cluster's response.</summary>
+    /// <remarks>
+    /// The timeout only guards against a hang. The command's short, fixed waits for a member are followed by an attempt
+    /// with that timeout. It stays below half of a session's lifetime, because the client would otherwise open a
+    /// session for each write, which it doesn't by default.
+    /// </remarks>
+    internal Terminal ForRealCluster =>
+        Terminal with
+        {
+            Variable = name => Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? "4m" : null),
+        };
+
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     internal SimulatedNetwork? Simulated { get; init; }
@@ -38,24 +50,11 @@ internal sealed partial class TestTerminal
     internal Task<int> RunAsync(params string[] typed) => GraftProgram.RunAsync(typed, Terminal);
 
     /// <summary>Runs graft and asserts its exit code.</summary>
-    /// <remarks>
-    /// If the code requires a real cluster's response, the timeout only guards against a hang. The command's short,
-    /// fixed waits for a member are followed by an attempt with that timeout. It stays below half of a session's
-    /// lifetime, because the client would otherwise open a session for each write, which it doesn't by default.
-    /// </remarks>
     internal async Task<TestTerminal> ExpectAsync(int code, params string[] typed)
     {
-        bool needsResponse = (FailureCode)code is 0 or FailureCode.Auth or FailureCode.Refused or FailureCode.Sql;
-        Terminal terminal = Terminal;
-        if (needsResponse && Simulated is null && typed.Contains("-c", StringComparer.Ordinal))
-        {
-            terminal = terminal with
-            {
-                Variable = name => Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? "4m" : null),
-            };
-        }
-
-        int ended = await GraftProgram.RunAsync(typed, terminal);
+        bool needsResponse =
+            code != (int)FailureCode.Unreachable && Simulated is null && typed.Contains("-c", StringComparer.Ordinal);
+        int ended = await GraftProgram.RunAsync(typed, needsResponse ? ForRealCluster : Terminal);
         Assert.True(code == ended, $"graft {string.Join(' ', typed)} ended with {ended}, not {code}:\n{Out}\n{Error}");
         return this;
     }

@@ -276,7 +276,7 @@ public sealed class ArchiveUndoEvidenceTests
         string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer];
         int code = await GraftProgram.RunAsync(
             isPrompted ? undo : [.. undo, "--yes"],
-            terminal.Terminal with
+            terminal.ForRealCluster with
             {
                 Error = output,
                 IsInputTerminal = isPrompted,
@@ -319,7 +319,7 @@ public sealed class ArchiveUndoEvidenceTests
         string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer];
         int code = await GraftProgram.RunAsync(
             isPrompted ? undo : [.. undo, "--yes"],
-            new TestTerminal { Input = "y\ny\n" }.Terminal with
+            new TestTerminal { Input = "y\ny\n" }.ForRealCluster with
             {
                 Error = output,
                 IsInputTerminal = isPrompted,
@@ -434,7 +434,7 @@ public sealed class ArchiveUndoEvidenceTests
     private static async Task<int> UndoAsync(ArchivedServer server, ulong entry, LineWatcher output) =>
         await GraftProgram.RunAsync(
             ["archive", "undo", server.Archive, $"{entry}", "-c", server.Peer, "--yes"],
-            new TestTerminal().Terminal with
+            new TestTerminal().ForRealCluster with
             {
                 Error = output,
             }

@@ -90,7 +90,7 @@ public sealed class ArchiveUndoTests
 #pragma warning restore VSTHRD002
         int code = await GraftProgram.RunAsync(
             ["archive", "undo", server.Archive, $"{mistake}", "-c", server.Peer, "--yes"],
-            new TestTerminal().Terminal with
+            new TestTerminal().ForRealCluster with
             {
                 Out = output,
                 Error = plans,
