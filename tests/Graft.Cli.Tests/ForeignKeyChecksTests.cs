@@ -113,14 +113,15 @@ public sealed class ForeignKeyChecksTests
                 $"PRAGMA defer_foreign_keys=TRUE;\n{sql}",
                 TestContext.Current.CancellationToken
             );
-            return await new TestTerminal().ExpectAsync(code, ["import", file, "-c", server.Peer, .. options]);
+            var terminal = new TestTerminal { Time = new StoppedStopwatch() };
+            return await terminal.ExpectAsync(code, ["import", file, "-c", server.Peer, .. options]);
         }
     }
 
     private static async Task<string> DoctorAsync(ArchivedServer server, params string[] options)
     {
-        var terminal = new TestTerminal();
-        await terminal.RunAsync(["doctor", "--json", "-c", server.Peer, .. options]);
+        var terminal = new TestTerminal { Time = new StoppedStopwatch() };
+        await GraftProgram.RunAsync(["doctor", "--json", "-c", server.Peer, .. options], terminal.ForRealCluster);
         return terminal.Out.Replace("\\u0027", "'", StringComparison.Ordinal);
     }
 }

@@ -266,15 +266,13 @@ public sealed class RestoreTests
                     + "CREATE TABLE notes(text); CREATE TABLE pins(note REFERENCES notes(text))"
             );
 
-            TestTerminal restored = await new TestTerminal().ExpectAsync(
+            TestTerminal restored = await new TestTerminal { Time = new StoppedStopwatch() }.ExpectAsync(
                 0,
                 "restore",
                 database,
                 "--yes",
                 "-c",
-                server.Address.ToString(),
-                "--timeout",
-                "1m"
+                server.Address.ToString()
             );
 
             string[] told = restored.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
