@@ -38,6 +38,28 @@ public sealed class UnresponsiveNodeTests
             Assert.Contains("this cluster has no SQL database", backup.Talk, StringComparison.Ordinal);
         });
 
+    [Fact]
+    public void The_check_fails_if_a_member_is_up_but_sends_no_report() =>
+        MemoryCluster.Play(static async cluster =>
+        {
+            TimeSpan latency = TimeSpan.Zero;
+            cluster.ChangeSeams = (_, seams) => seams with { Vitals = ReportAsync };
+            await cluster.StartAsync("a");
+            await cluster.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await cluster.NewTerminal().ExpectAsync(0, "status", "--check", "-c", "a:4001");
+
+            latency = TimeSpan.FromSeconds(30);
+            TestTerminal check = await cluster.NewTerminal().ExpectAsync(8, "status", "--check", "-c", "a:4001");
+
+            Assert.Matches("^WARNING unknown: .*; no health report from ", check.Out);
+
+            async ValueTask<NodeVitals> ReportAsync()
+            {
+                await Task.Delay(latency, cluster.World.Time, CancellationToken.None);
+                return new NodeVitals { Version = "1.0.0" };
+            }
+        });
+
     [Theory]
     [InlineData(true, "ann: No such database")]
     [InlineData(false, "a:4001: No such database")]

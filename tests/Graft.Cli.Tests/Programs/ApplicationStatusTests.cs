@@ -17,27 +17,13 @@ public sealed class ApplicationStatusTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_check_fails_if_a_member_is_up_but_sends_no_report()
+    public async Task The_check_passes_on_a_healthy_node()
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
-        await node.RunAsync("status", "--check");
-        using var stalled = new ManualResetEventSlim();
-        node.Report = vitals =>
-        {
-            stalled.Wait(CancellationToken.None);
-            return vitals;
-        };
-        try
-        {
-            TestTerminal check = await node.RunAsync(FailureCode.Findings, "status", "--check", "--timeout", "2s");
 
-            Assert.Matches("^WARNING unknown: .*; no health report from ", check.Out);
-        }
-        finally
-        {
-            node.Report = static vitals => vitals;
-            stalled.Set();
-        }
+        TestTerminal check = await node.RunAsync("status", "--check");
+
+        Assert.StartsWith("OK ", check.Out, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -45,8 +31,11 @@ public sealed class ApplicationStatusTests
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
         node.Report = static vitals => vitals with { Program = "site", ProgramState = ProgramState.Starting };
-        Invocation run = GraftProgram.Read(["status", "-c", $"{node.Server.Address}"], new TestTerminal().Terminal);
-        MembersView view = await node.Server.Node.Group().Roster.ListAsync(default, Token);
+        Invocation run = GraftProgram.Read(
+            ["status", "-c", $"{node.Server.Address}"],
+            new TestTerminal().ForRealCluster
+        );
+        MembersView view = await node.Server.Node.Group().Roster.ListAsync(HangLimit.Duration, Token);
 
         MemberHealth health = await HealthReports.QueryAsync(
             run,
