@@ -78,7 +78,7 @@ internal sealed partial class OverlayExecutor
         ExecutorConnection connection = _connection = Open(_detached!);
         byte[] result = connection.Apply(command, at);
         connection.Session.ThrowIfFileFailed();
-        if (connection.Batch.HasIncoming)
+        if (connection.Batch.Replacement.HasIncoming)
         {
             bool hasReset = _detachedLacksSettings && kind == SqlCommandKind.LoadEnd;
             return Replace(kind, hasReset ? SettingRows.EncodeLostResult() : result, at, isInPlace: false);

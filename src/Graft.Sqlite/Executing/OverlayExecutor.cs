@@ -154,8 +154,10 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         if (kind == SqlCommandKind.Vacuum)
         {
             Files.Replacement.Clear();
-            batch.VacuumTarget = TableShape.VacuumRenumbers(session.Connection) ? null : Files.Replacement.Path;
-            rowIdRanges = batch.VacuumTarget is null ? session.Capture?.ReadRowIdRanges() : null;
+            batch.Replacement.VacuumTarget = TableShape.VacuumRenumbers(session.Connection)
+                ? null
+                : Files.Replacement.Path;
+            rowIdRanges = batch.Replacement.VacuumTarget is null ? session.Capture?.ReadRowIdRanges() : null;
         }
         else if (kind == SqlCommandKind.LoadBegin)
         {
@@ -174,14 +176,19 @@ internal sealed partial class OverlayExecutor : SqlExecutor
 
         session.ThrowIfFileFailed();
         InjectFault?.Invoke();
-        if (batch.TakeVacuumed() || batch.HasIncoming)
+        if (batch.Replacement.TakeVacuumed() || batch.Replacement.HasIncoming)
         {
             if (rowIdRanges is not null)
             {
                 ResetRenumbered(session, rowIdRanges, id, at);
             }
 
-            return Replace(kind, result, at, isInPlace: kind == SqlCommandKind.Vacuum && batch.VacuumTarget is null);
+            return Replace(
+                kind,
+                result,
+                at,
+                isInPlace: kind == SqlCommandKind.Vacuum && batch.Replacement.VacuumTarget is null
+            );
         }
 
         StoreChanges(session, id, at);
@@ -216,7 +223,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
         return _deltas.Write(id, result, traits) with
         {
             OmitsCommand = kind == SqlCommandKind.LoadPiece && IsBinaryChunk(command),
-            EndsExecutor = batch.Successor is not null,
+            EndsExecutor = batch.Replacement.Successor is not null,
         };
     }
 

@@ -167,7 +167,7 @@ internal sealed class StatementReplica : IReplica
     {
         await _services.Writer.RunAsync(() =>
         {
-            if (_restored || Database.Batch.HasIncoming)
+            if (_restored || Database.Batch.Replacement.HasIncoming)
             {
                 Install(commit);
             }
@@ -194,7 +194,7 @@ internal sealed class StatementReplica : IReplica
                     _wal.AfterCommit(JournalBytes, Database.Readers);
                     PrepareLoad();
                     CheckDiskSpace();
-                    if (Database.Batch.Successor is { } engine)
+                    if (Database.Batch.Replacement.Successor is { } engine)
                     {
                         SwitchEngine(engine);
                     }
@@ -274,7 +274,7 @@ internal sealed class StatementReplica : IReplica
 
     public void Install(StateCommit commit)
     {
-        Engine engine = (_restored ? _restoredBy : Database.Batch.Successor) ?? State.Engine;
+        Engine engine = (_restored ? _restoredBy : Database.Batch.Replacement.Successor) ?? State.Engine;
         _restored = false;
         ConnectionFactory old = Factory;
         Replace(() =>
@@ -551,7 +551,7 @@ internal sealed class StatementReplica : IReplica
     {
         if (_services.Space is { } space && space.IsTight(() => DatabaseBytes))
         {
-            if (Database.Batch.TakeVacuumed())
+            if (Database.Batch.Replacement.TakeVacuumed())
             {
                 Database.Session.Connection.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
                 _services.RecordSpaceFreed();
