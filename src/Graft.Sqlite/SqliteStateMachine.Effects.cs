@@ -62,7 +62,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     internal bool CreatesWithEffects =>
         _services.Options.Replication == ReplicationMode.Effects
         && _services.Alarm is not null
-        && FirstRules.AllowsEffects;
+        && Bootstrap.FirstRules.AllowsEffects;
 
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
@@ -82,7 +82,10 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>Encodes the command that switches to effects replication, and agrees on an engine if needed.</summary>
     /// <param name="onlyIfNew">Whether the leader must reject the command for a database that already exists.</param>
     internal byte[] SwitchCommand(bool onlyIfNew) =>
-        SqlCommandCodec.EncodeSwitch((onlyIfNew ? FirstEngine : EngineConfig.Engines.Own).Fingerprint, onlyIfNew);
+        SqlCommandCodec.EncodeSwitch(
+            (onlyIfNew ? Bootstrap.FirstEngine : EngineConfig.Engines.Own).Fingerprint,
+            onlyIfNew
+        );
 
     void IExecutingStateMachine.Attach(Action<string> alarm, Action<Exception> halt) =>
         (_services.Alarm, _services.Halt) = (alarm, halt);

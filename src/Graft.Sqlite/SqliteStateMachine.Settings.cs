@@ -5,8 +5,6 @@ namespace Graft.Sqlite;
 /// <summary><content>The cluster's engine and settings, and this node's proposals for them.</content></summary>
 public sealed partial class SqliteStateMachine
 {
-    private bool _haveAllJoined;
-
     /// <summary>
     /// Returns a message for the operator about this node's SQLite engine, phrased to follow the node's name; null if
     /// there is nothing to report. Thread-safe.
@@ -62,23 +60,8 @@ public sealed partial class SqliteStateMachine
     /// <summary>The agreed engine; null if none has been agreed.</summary>
     internal Fingerprint? InForce => EngineConfig.InForce;
 
-    /// <summary>
-    /// Set if this node has just bootstrapped a cluster with nodes of an older release. The database then starts with
-    /// that release's rule set, and is upgraded as usual.
-    /// </summary>
-    internal MixedCluster? MixedCluster { get; set; }
-
-    private SqlRules FirstRules =>
-        MixedCluster is { } mixed ? SqlRules.All[mixed.Format - 1] : EngineConfig.Engines.Own.Rules;
-
-    private Engine FirstEngine =>
-        EngineConfig.Engines.Own is var own && MixedCluster is not null
-            ? new Engine(own.Library, own.ForeignKeys, FirstRules)
-            : own;
-
-    // Until the older nodes have joined, all members support the newest rules, which those nodes couldn't apply.
-    private bool HaveAllJoined(Membership members) =>
-        _haveAllJoined |= members.Members.Length >= (MixedCluster?.Size ?? 0);
+    /// <summary>The engine that this node proposes for a new database.</summary>
+    internal EngineBootstrap Bootstrap { get; }
 
     /// <summary>
     /// Returns the next command that this node must propose for the configured engine or time zone; null if there is
@@ -87,7 +70,7 @@ public sealed partial class SqliteStateMachine
     /// <param name="members">The group's members.</param>
     /// <param name="isLeader">Whether this node is the leader. One proposal of the switch is enough.</param>
     internal byte[]? NextProposal(Membership members, bool isLeader) =>
-        EngineConfig.NextProposal(_self, members, isLeader && HaveAllJoined(members)) is { } proposal
+        EngineConfig.NextProposal(_self, members, isLeader && Bootstrap.HaveAllJoined(members)) is { } proposal
         && (IsOwnInForce || HasSpaceForUpgrade)
             ? proposal
         : members.Find(_self) is not null ? TimeZoneProposal

@@ -71,6 +71,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         }
 
         _services = new ReplicaServices(options, () => _replica);
+        Bootstrap = new EngineBootstrap(EngineConfig.Engines);
         _reexecutor = CreateReexecutor();
         Remote = new RemoteCalls(Transactions, _services.Queries, new PagedResults(Transactions.NewId, _services.Time));
     }
@@ -167,7 +168,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// The command that proposes this node's engine. This is the first command in a new database, and is harmless
     /// later.
     /// </summary>
-    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(FirstEngine.Fingerprint);
+    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(Bootstrap.FirstEngine.Fingerprint);
 
     /// <inheritdoc/>
     public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;

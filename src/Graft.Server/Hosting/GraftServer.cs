@@ -160,7 +160,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             WaitForAccounts = accounts.WaitAsync,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.IsPastAgreement,
-            SetMixedCluster = mixed => machine.MixedCluster = mixed,
+            SetMixedCluster = mixed => machine.Bootstrap.MixedCluster = mixed,
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,

@@ -223,7 +223,7 @@ public sealed class EffectsClusterTests
             cluster.Change = (name, options) => name == "b" ? options with { Rules = SqlRules.All[set - 1] } : options;
             await cluster.World.StartAsync("a");
             SqliteDatabase founder = cluster["a"];
-            founder.Machine.MixedCluster = new MixedCluster(2, set);
+            founder.Machine.Bootstrap.MixedCluster = new MixedCluster(2, set);
             await cluster.WriteAsync("a", Create);
             await founder.Group.WriteAsync(NextProposal(), cancellation: None);
             await cluster.ReadAsync("a", Count);
