@@ -53,8 +53,9 @@ internal sealed class ArchiveRestore
     private readonly Option<string?> _accounts = new("--accounts")
     {
         Description =
-            "Which of an archive's users and tokens a cluster without accounts receives: newest (the default), "
-            + "restore-point or none. With restore-point, tokens that were revoked after that point work again",
+            "Which version of the archived users and tokens to restore, if the cluster has no users: "
+            + "newest (the default), restore-point or none. With restore-point, tokens that were revoked "
+            + "after that point work again",
         HelpName = "which",
     };
 

@@ -65,8 +65,9 @@ internal sealed class Globals
         new("--timeout")
         {
             Description =
-                "Timeout for the whole command, such as 500ms, 5s or 1m (or GRAFT_TIMEOUT). Default: "
-                + "5s, or 10s for a SQL write and 10m while the leader executes it",
+                "Timeout for the whole command, such as 500ms, 5s or 1m (or GRAFT_TIMEOUT). The default is 5s, "
+                + "or 10s for a SQL write. If the leader is still executing a write after those 10s, graft waits "
+                + "up to 10m more",
             HelpName = "time",
             Recursive = true,
         };

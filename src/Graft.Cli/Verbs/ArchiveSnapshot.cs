@@ -11,7 +11,9 @@ internal static class ArchiveSnapshot
     {
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "Stop reporting lost restore points and a removed archive key",
+            Description =
+                "Clear the health conditions which report that restore points were lost or that the archive's "
+                + "encryption key was removed",
         };
         return verbs.With(
             new GraftVerb("snapshot", "Upload a base snapshot to the cluster's archive now")

@@ -21,7 +21,9 @@ internal static class CommandVerb
         };
         var timeLimit = new Option<string?>("--time-limit")
         {
-            Description = "How long the statements may keep other writes waiting, if write-time-limit is too short",
+            Description =
+                "How long the statements may keep other writes waiting, up to 1h. Use this flag to allow more "
+                + "time than the cluster's write-time-limit setting",
             HelpName = "time",
         };
         var verb = new GraftVerb("command", "Run SQL statements that modify the database", VerbGroup.Machine)

@@ -34,8 +34,8 @@ internal static class InitVerb
         var force = new Option<bool>("--force")
         {
             Description =
-                "Update an existing graft.yml, and keep its other settings. Without --secret or --cert, "
-                + "reset the file and save a copy",
+                "Allow changing an existing graft.yml. With --secret or --cert, unrelated settings are kept. "
+                + "Without either flag, all settings are reset, and the old file is saved as graft.yml.bak",
         };
         var dryRun = new Option<bool>("--dry-run")
         {

@@ -20,7 +20,9 @@ internal static class MemberAdd
         var learner = new Option<bool>("--learner") { Description = "Add the node as a learner (non-voter)" };
         var witness = new Option<bool>("--witness")
         {
-            Description = "Add the node as a witness (the default if the node reports that it was one)",
+            Description =
+                "Add the node as a witness (the default if the node reports that it was a witness before its "
+                + "removal)",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Print the plan without making changes" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };

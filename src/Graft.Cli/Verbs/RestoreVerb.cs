@@ -37,11 +37,12 @@ internal static class RestoreVerb
             ],
             Remarks =
             [
-                "The data is replaced atomically: either on all nodes or on none. From an",
-                "archive, a new cluster also receives the users, tokens, settings and paused",
-                "webhooks. A cluster that has users keeps its own. Before you restore, stop all",
-                "applications that write to the cluster, because any write made before the",
-                "restore completes is lost.",
+                "The data is replaced atomically: either on all nodes or on none. Restoring an",
+                "archive into a new cluster also restores the users, tokens, settings and",
+                "webhooks. The restored webhooks are paused until you resume them. If the cluster",
+                "already has users, its users and tokens are left unchanged. Before you restore,",
+                "stop all applications that write to the cluster, because any write made before",
+                "the restore completes is lost.",
                 "When you restore from an archive, graft restore uses the latest restore point by",
                 "default. To choose an earlier point, use --before or --at. If the requested",
                 "point can't be restored exactly, the command fails unless you add --allow-older.",

@@ -41,8 +41,8 @@ internal static class RunVerb
     private static readonly Option<bool> KeepWal = new("--keep-wal")
     {
         Description =
-            "Keep each database's WAL open, which speeds up an application that connects for each request. Prevents "
-            + "exclusive locking and leaving WAL mode",
+            "Keep each database's WAL open, which speeds up an application that connects for each request. "
+            + "The application then can't use exclusive locking mode or switch a database out of WAL mode",
     };
 
     private static readonly Option<string?> RunAs = new(RunAsUser.Flag)

@@ -29,8 +29,8 @@ internal static class SqlVerb
             [
                 "The shell can read and write, and behaves like one SQLite connection. A",
                 "transaction that starts with BEGIN IMMEDIATE or with a write takes the write",
-                "lock. Without the lock, COMMIT can fail with a conflict. Type .help to list",
-                "the dot commands. A script stops at the first error.",
+                "lock. A transaction that doesn't hold the lock can fail with a conflict at",
+                "COMMIT. Type .help to list the dot commands. A script stops at the first error.",
             ],
         };
         verb.Aliases.Add("shell");

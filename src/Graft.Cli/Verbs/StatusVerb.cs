@@ -24,8 +24,9 @@ internal static class StatusVerb
         var restart = new Option<string?>("--can-restart")
         {
             Description =
-                "Exit with code 8 unless the cluster can spare this node, and the node would start again. Without a "
-                + "node, check this for every node",
+                "Check that the cluster can keep working without this node, and that the node would start "
+                + "again. Exit with code 8 if either check fails. If you omit the node, check each node "
+                + "separately",
             HelpName = "node",
             Arity = ArgumentArity.ZeroOrOne,
         };

@@ -64,8 +64,8 @@ internal static class WebhookVerb
         var rows = new Option<bool>("--rows")
         {
             Description =
-                "Send all existing rows first, unless --from specifies a position, and again whenever a migration or "
-                + "a restore replaces them",
+                "Send all existing rows before sending changes, unless --from specifies a position. Also send "
+                + "all rows whenever a migration or a restore replaces them",
         };
         var verb = new GraftVerb("add", "Add a webhook, and print its signing secret, which can't be shown again")
         {
@@ -139,8 +139,8 @@ internal static class WebhookVerb
             Remarks =
             [
                 "To skip a transaction that the receiver rejects, pass the position of that",
-                "transaction to --from. If the webhook was added with --rows, --from now sends a",
-                "new copy of the rows.",
+                "transaction to --from. If the webhook was added with --rows, passing the value",
+                "now to --from makes the webhook send all existing rows again.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

@@ -101,7 +101,7 @@ internal sealed class TransactionMeter : IDisposable
             "graft.write_lock.yields",
             () => status().Yields,
             "{transaction}",
-            "Holders that lost the write lock for keeping others waiting too long."
+            "Idle transactions that lost the write lock because they kept other writers waiting too long."
         );
     }
 }

@@ -35,9 +35,9 @@ internal static class CatchUpAnswer
             double log = await MeasureAsync(Path.Join(root, "log"), ["--snapshot-log", "8589934592"], values, stop);
             double snapshot = await MeasureAsync(Path.Join(root, "snapshot"), ["--trailing", "1"], values, stop);
             return new Answer(
-                $"A new node joins a node that has {Figure.Rate(values)} values of {Figure.Rate(Size)} "
-                    + "bytes in memory. The time to join an empty node is subtracted. "
-                    + "The limit is the disk's rate with one fsync per MiB.",
+                $"A new node joins a node that has {Figure.Rate(values)} values of {Figure.Rate(Size)} bytes in "
+                    + "memory. To exclude startup costs, the benchmark subtracts the time that a node takes to join "
+                    + "a cluster without data. The limit is the disk's rate with one fsync per MiB.",
                 ["method", "MB/s", "share of the limit"],
                 [
                     ["snapshot", Figure.Rate(snapshot), Share(snapshot)],

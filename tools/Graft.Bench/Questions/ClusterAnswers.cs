@@ -22,8 +22,9 @@ internal static class ClusterAnswers
             stop
         );
         return new Answer(
-            $"Three nodes, 64 clients, medians of {rounds} rounds of {seconds} s. The limit is the rate at which three "
-                + "threads write and fsync one file each on the same disk, one value at a time, without batching.",
+            $"Three nodes, 64 clients, medians of {rounds} rounds of {seconds} s. To measure the limit, "
+                + "three threads each write to their own file on the same disk, with an fsync after every value. "
+                + "The limit is the rate of one of those threads.",
             ["bytes", "writes/s", "MB/s", "p50, p99 ms", "limit MB/s", "reads/s", "MB/s", "p50, p99 ms"],
             [.. writes.Zip(reads, Row)],
             [.. writes.Select(Group)]
@@ -79,8 +80,8 @@ internal static class ClusterAnswers
             stop
         );
         return new Answer(
-            $"Three nodes, embedded writes of 256 bytes on one node, medians of {rounds} interleaved rounds of "
-                + $"{inside.Seconds} s.",
+            $"Three nodes, writes of 256 bytes from callers in one node's process, medians of {rounds} "
+                + $"interleaved rounds of {inside.Seconds} s.",
             ["clients", "64 groups: writes/s", "p50, p99 ms", "one group: writes/s", "p50, p99 ms", "ratio"],
             [.. loads.Select(load => Row(load.Clients, result.Of(load, 0), result.Of(load, 1)))],
             [

@@ -93,8 +93,8 @@ internal static class ComparisonAnswers
         ContestResult result = await ClusterContest.RunAsync(plan, stop);
         double least = limit.Microseconds(result.LimitsOf(Size));
         string method =
-            $"Three nodes, {Size} bytes, medians of {plan.Rounds} interleaved rounds of {plan.Loads[0].Seconds} s. "
-            + $"In the same run, {limit.Text} took {Figure.Milliseconds(least / 1000)} ms, "
+            $"Three nodes, values of {Size} bytes, medians of {plan.Rounds} interleaved rounds of "
+            + $"{plan.Loads[0].Seconds} s. In the same run, {limit.Text} took {Figure.Milliseconds(least / 1000)} ms, "
             + "which is the lower bound on one client's latency.";
         return new Answer(
             string.Join(' ', [method, .. notes, .. Failures(plan, result)]),

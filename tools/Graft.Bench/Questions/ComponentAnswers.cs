@@ -15,8 +15,8 @@ internal static class ComponentAnswers
         };
         CoreReport report = CoreBenchmarks.Run(arguments, rival: null);
         return new Answer(
-            $"Three nodes, 256 bytes, medians of {report.Rounds} rounds. The time and the allocations are the totals "
-                + "for all three nodes.",
+            $"Three nodes, entries of 256 bytes, medians of {report.Rounds} rounds. The time and the "
+                + "allocations are the totals for all three nodes.",
             ["mode", "batch size", "commits/s", "ns per entry", "bytes allocated per entry"],
             [.. report.Proposals.Select(Row)],
             []

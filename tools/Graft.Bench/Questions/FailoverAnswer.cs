@@ -56,9 +56,9 @@ internal static class FailoverAnswer
             }
 
             return new Answer(
-                $"Three nodes with default options, six clients that write continuously: the longest gap between two "
-                    + $"acknowledged writes, {rounds} rounds. A follower waits {ElectionTimeout} ms or more before "
-                    + "it starts an election.",
+                $"Six clients write continuously to three nodes with default options. Each of {rounds} rounds "
+                    + $"measures the longest gap between two acknowledged writes. A follower waits {ElectionTimeout} "
+                    + "ms or more before it starts an election.",
                 ["the leader", "median ms", "min", "max"],
                 [
                     .. ways.Select(static way =>

@@ -33,8 +33,9 @@ internal static class ProgramAnswer
         ContestResult result = await ClusterContest.RunAsync(plan, stop);
         double[] rates = [.. sides.Select((_, side) => result.Of(load, side).PerSecond)];
         return new Answer(
-            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {rounds} rounds of "
-                + $"{load.Seconds} s, interleaved with one client's writes to three plain Graft nodes "
+            $"One writer inserts a row of {load.Size} bytes in each transaction. Medians of {rounds} rounds "
+                + $"of {load.Seconds} s. The last column compares the commit rate with the write rate of one "
+                + "client on three Graft nodes without SQLite, measured in interleaved rounds "
                 + $"({Figure.Rate(rates[^1])} per second).",
             ["`synchronous`", "connection", "commits/s", "without Graft", "ratio", "ratio to one client's writes"],
             [Row("FULL", "stays open", 0), Row("NORMAL", "stays open", 2), Row("FULL", "one per commit", 4)],

@@ -53,8 +53,9 @@ internal static class StartAnswer
             }
 
             return new Answer(
-                $"One node, after SIGKILL, from the start of its process to its first insert, median of {rounds}. "
-                    + "The limit is the time to read all its files, which are in the page cache.",
+                "A single node is restarted after SIGKILL. The startup time lasts from the start of the "
+                    + $"process until the first insert completes, and is the median of {rounds} restarts. The limit "
+                    + "is the time to read all of the node's files, which are in the page cache.",
                 ["database", "start, s", "limit, s"],
                 [
                     .. found.Select(static each =>
