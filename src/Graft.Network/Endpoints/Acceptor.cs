@@ -279,10 +279,13 @@ internal sealed class Acceptor
         byte[] challenge = Challenge.Of(verifier).Encode();
         await Dialer.WriteFrameAsync(connection.Output, FrameType.Challenge, 0, challenge);
         byte[] transcript = Challenge.Transcript(hello.Kind, helloBytes, challenge, hello.Target);
-        bool isProved =
-            await reader.MoveNextAsync()
-            && reader.Header.Type == FrameType.Proof
-            && verifier.Accepts(reader.Body.ToArray(), transcript);
+        if (!await reader.MoveNextAsync())
+        {
+            // No proof arrived, so this is an incomplete handshake and not a failed login.
+            throw new IOException(reader.Error ?? "The connection was closed or timed out during authentication.");
+        }
+
+        bool isProved = reader.Header.Type == FrameType.Proof && verifier.Accepts(reader.Body.ToArray(), transcript);
         logins.Tell(login, connection.RemoteName, isProved);
         return isProved
             ? (hello with { ProvedBy = verifier }, null, verifier.ComputeServerProof(transcript))

@@ -178,6 +178,28 @@ public sealed class LoginTests
         });
 
     [Fact]
+    public void A_connection_that_closes_before_its_proof_is_not_reported_as_a_wrong_secret() =>
+        TestNetwork.Play(async town =>
+        {
+            (_, TestHost host) = await town.StartAsync(2);
+            host.Logins = new TestLogins(Secret);
+            Hello hello = RawPeer.PeerHello with { Login = Credential.OfSecret(Secret).NewLogin() };
+
+            await using (RawPeer raw = await RawPeer.GreetAsync(town, 2, hello))
+            {
+                Assert.Equal(FrameType.Challenge, raw.Reader.Header.Type);
+            }
+
+            await town.World.UntilAsync(() => host.Events.Count > 0, "the handshake is reported");
+            Assert.DoesNotContain(host.Events, static what => what.Kind == NetworkEventKind.HelloRefused);
+            Assert.Contains(
+                "during authentication",
+                host.Only(NetworkEventKind.HelloIncomplete).Text,
+                StringComparison.Ordinal
+            );
+        });
+
+    [Fact]
     public void A_login_round_trips_and_a_truncated_one_is_ignored()
     {
         byte[] bytes = new byte[WireLimits.HelloBytesMax];
