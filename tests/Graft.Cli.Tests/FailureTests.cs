@@ -101,6 +101,17 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public void An_interrupted_read_distinguishes_its_cause_from_the_current_state()
+    {
+        var thrown = new ReadFailedException(RejectReason.TimedOut, "Timed out.");
+
+        Failure failure = Map(thrown, CallKind.Read, LedByFirst(1, 2, 3));
+
+        Assert.Equal(FailureCode.NoQuorum, failure.Code);
+        Assert.Contains("was unavailable, but a leader responds now", failure.Facts[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_write_that_times_out_in_the_leaders_queue_is_not_reported_as_a_missing_leader()
     {
         var thrown = new RejectedException(RejectReason.TimedOut, "Timed out.");

@@ -56,7 +56,11 @@ internal static class FailureMap
                 // A node failed, or an outage has just ended. Scripts rely on this exit code to retry.
                 return new Failure(FailureCode.NoQuorum, "the read was interrupted")
                 {
-                    Facts = [NodeNames.In(Detail(interrupted), seen), "the cluster has a leader; retry the read"],
+                    Facts =
+                    [
+                        NodeNames.In(Detail(interrupted), seen),
+                        "a node or the quorum was unavailable, but a leader responds now; retry the read",
+                    ],
                     Outcome = unchanged,
                     IsRetryable = true,
                     Hints = [status],
