@@ -1,4 +1,5 @@
 using Graft.Network;
+using Graft.Server.Tests;
 
 namespace Graft.Cli.Tests;
 
@@ -22,6 +23,29 @@ public sealed class ProgramStatusTests
         StatusCheck check = Check(Standby, leader, Standby);
 
         Assert.Equal((expected, expected == Healthy), (check.Summary, check.HasPassed));
+    }
+
+    [Theory]
+    [InlineData("Starting")]
+    [InlineData("Maintenance")]
+    public void A_routine_state_is_logged_as_a_warning_and_a_later_failure_as_an_error(string state)
+    {
+        using var kept = new KeptLog();
+        var log = new HealthLog(write => write(kept));
+        NodeVitals routine = Standby with { ProgramState = Enum.Parse<ProgramState>(state) };
+        NodeVitals[] reports = [routine, routine, Standby with { ProgramState = ProgramState.Failing }];
+
+        foreach (NodeVitals report in reports)
+        {
+            var health = HealthReport.Evaluate(SampleHealth.Facts("ann bob eve", report, Standby, Standby));
+            log.Record(HealthProblem.Track(health.Conditions, [], default), TimeSpan.Zero);
+        }
+
+        Assert.Equal(
+            [1512, 1511],
+            kept.Lines.Where(static line => line.Text.Contains("condition application (", StringComparison.Ordinal))
+                .Select(static line => line.Id)
+        );
     }
 
     [Fact]

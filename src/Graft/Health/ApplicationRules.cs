@@ -87,6 +87,7 @@ internal static class ApplicationRules
                 "this normally takes a few seconds after a leadership change, and restarts the application";
             yield return Moving.Failing($"{verdict.Name} is about to move to the leader", Wait, Help) with
             {
+                IsRoutine = true,
                 Hint = "",
             };
         }
@@ -116,6 +117,7 @@ internal static class ApplicationRules
     {
         string active = facts.Reports.Find(each => ReferenceEquals(each.Vitals, verdict.Active))?.Member.Name ?? "";
         string reason = $"{verdict.Name} {verdict.Describe(active)}";
+        Condition routine = Application.Failing(reason) with { IsRoutine = true };
         return verdict.State switch
         {
             ProgramState.Up => Application.Ok(reason),
@@ -124,6 +126,8 @@ internal static class ApplicationRules
                 "the application's output is in that node's log. To repair the data, use graft exec or graft restore",
                 Help
             ),
+            ProgramState.Starting when verdict.Active is not { ProgramFailures: > 0 } => routine,
+            ProgramState.Maintenance => routine,
             ProgramState.Standby when facts.Members.Any(static member => member is { IsUp: true, Vitals: null }) =>
                 Application.Unknown($"{reason} that sent a report"),
             _ => Application.Failing(reason),

@@ -31,6 +31,9 @@ internal sealed record Condition(ConditionKind Kind, ConditionState State, strin
     /// <summary>Whether that member can't lead, but still stores and acknowledges entries.</summary>
     internal bool MemberStillAcknowledges { get; init; }
 
+    /// <summary>Whether the condition is part of normal operation, so that it is never logged as an error.</summary>
+    internal bool IsRoutine { get; init; }
+
     /// <summary>A short form of the reason, which <c>graft status</c> prints on a line of its own, or null.</summary>
     internal string? Summary { get; init; }
 

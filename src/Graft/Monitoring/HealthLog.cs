@@ -30,6 +30,7 @@ internal sealed partial class HealthLog(Action<Action<ILogger>> write)
             if (
                 !_logged.TryGetValue(problem.Key, out (Condition Condition, TimeSpan At) last)
                 || last.Condition.State != problem.Condition.State
+                || (last.Condition.IsRoutine && !problem.Condition.IsRoutine)
                 || now - last.At >= RepeatInterval
             )
             {
@@ -47,7 +48,7 @@ internal sealed partial class HealthLog(Action<Action<ILogger>> write)
         string remedy = problem.Remedy.TrimEnd('.') + (condition.Command.Length > 0 ? $" ({condition.Command})" : "");
         Action<ILogger, string, string, string, string> log =
             condition.Kind == CertificateRules.Certificate ? Log.Certificate
-            : condition.State == ConditionState.Failing ? Log.Failing
+            : condition.State == ConditionState.Failing && !condition.IsRoutine ? Log.Failing
             : Log.Warning;
         write(logger => log(logger, condition.Id, condition.StateKey, condition.Reason, remedy));
     }
