@@ -2,7 +2,7 @@ namespace Graft.Sqlite.Tests;
 
 public sealed class SettingCommandsTests
 {
-    private static byte[] Cascade => OpenBatch.BodyOf(SqlCommandCodec.EncodeDropTableCascade(isOn: true));
+    private static byte[] Cascade => OpenBatch.BodyOf(SqlWire.EncodeDropTableCascade(isOn: true));
 
     private static byte[] Zone => OpenBatch.BodyOf(SqlCommandCodec.Encode(SqlTimeZone.Utc, isFirst: false));
 
