@@ -474,11 +474,11 @@ internal sealed class WriteProposer
         }
     }
 
-    // A leader is now known. The leader may be this node, if the state machine halted before the election; the writes
-    // then fail with that error.
+    // A leader is now known, or this node was removed and never learns of one. The leader may be this node, if the
+    // state machine halted before the election; the writes then fail with that error.
     private void ForwardHeld()
     {
-        if (_held.Count == 0 || _core.Leader is null)
+        if (_held.Count == 0 || (_core.Leader is null && _members.WhyRemoved is null))
         {
             return;
         }
