@@ -28,13 +28,14 @@ function fakeBrowser(context) {
     addEventListener: (name, listener) => (listeners[name] = listener),
     fetch: (url, { signal }) =>
       new Promise((resolve, reject) => {
-        requests.push({ url, resolve });
+        requests.push({ url, resolve, signal });
         signal.addEventListener('abort', () => reject(signal.reason));
       }),
   });
   return {
     requests,
     press: key => listeners.keydown({ key, preventDefault() {} }),
+    click: () => listeners.pointerdown(),
     advance(milliseconds) {
       context.mock.timers.tick(milliseconds);
       return settle();
@@ -60,6 +61,32 @@ test('A key sequence has no time limit', async context => {
   browser.press('b');
 
   assert.equal(calls, 1);
+});
+
+test('A click ends a key sequence', context => {
+  const browser = fakeBrowser(context);
+  let calls = 0;
+  onKey('g o', 'Overview', () => calls++);
+  listen();
+
+  browser.press('g');
+  browser.click();
+  browser.press('o');
+
+  assert.equal(calls, 0);
+});
+
+test('A response whose body stalls times out', async context => {
+  const browser = fakeBrowser(context);
+  let failure = '';
+  get('/stalled').catch(error => (failure = error.message));
+  const [{ resolve, signal }] = browser.requests;
+  resolve({ ok: true, text: () => new Promise((_, reject) => signal.addEventListener('abort', reject)) });
+  await settle();
+
+  await browser.advance(15_000);
+
+  assert.match(failure, /timed out/);
 });
 
 test('The login is fetched again until a request succeeds', async context => {

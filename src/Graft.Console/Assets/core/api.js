@@ -47,7 +47,24 @@ export const del = (path, options) => json('DELETE', path, options);
  * @param {string} method @param {string} path @param {Options} [options]
  * @returns {Promise<Response>} A response with a success status.
  */
-export async function call(method, path, options = {}) {
+export function call(method, path, options = {}) {
+  return send(method, path, options, async response => response);
+}
+
+/**
+ * Like `call`, but returns the body, which the timeout also covers.
+ * @param {string} method @param {string} path @param {Options} [options]
+ */
+export function callForText(method, path, options = {}) {
+  return send(method, path, options, response => response.text());
+}
+
+/**
+ * @template T
+ * @param {string} method @param {string} path @param {Options} options
+ * @param {(response: Response) => Promise<T>} read Runs within the timeout.
+ */
+async function send(method, path, options, read) {
   const { body, signal, timeout = 15000 } = options;
   const isPlain = body === undefined || typeof body === 'string' || body instanceof Blob;
   const loginsBefore = logins;
@@ -76,7 +93,7 @@ export async function call(method, path, options = {}) {
       logins++;
     }
 
-    return response;
+    return await read(response);
   } catch (error) {
     if (error instanceof ApiError) {
       if (error.status === 401 && logins === loginsBefore && !path.startsWith('/api/v1/login')) {
@@ -151,8 +168,7 @@ export function address(path, query = {}) {
 
 /** @param {string} method @param {string} path @param {Options} [options] */
 async function json(method, path, options) {
-  const response = await call(method, path, options);
-  const text = await response.text();
+  const text = await callForText(method, path, options);
   return text.length > 0 ? JSON.parse(text) : null;
 }
 

@@ -8,7 +8,7 @@ import { settings } from './settings.js';
 
 /** @type {Set<Shortcut>} */
 const shortcuts = new Set();
-/** The first key of a sequence. It never expires (https://www.w3.org/TR/WCAG22/#keyboard). */
+/** The first key of a sequence. It has no time limit (https://www.w3.org/TR/WCAG22/#keyboard). */
 let pending = '';
 
 /**
@@ -35,6 +35,7 @@ export function nameOf(event) {
 }
 
 export function listen() {
+  addEventListener('pointerdown', () => (pending = ''));
   addEventListener('keydown', event => {
     const name = nameOf(event);
     const isCombined = name.startsWith('Ctrl+');
@@ -44,6 +45,7 @@ export function listen() {
       event.isComposing ||
       (!isCombined && (isTyping(event.target) || !settings.keys || document.querySelector('dialog[open]')))
     ) {
+      pending = '';
       return;
     }
 

@@ -1,7 +1,7 @@
 // @ts-check
 // The application page under graft run: where the application runs, its restarts, its data and its output.
 
-import { call, chooseDatabase, chosenDatabase, get } from '../core/api.js';
+import { callForText, chooseDatabase, chosenDatabase, get } from '../core/api.js';
 import { command, heading, notice, panel, pending, table } from '../core/blocks.js';
 import { h } from '../core/dom.js';
 import { count, plural, size, span } from '../core/format.js';
@@ -61,7 +61,7 @@ export default function application(page) {
   const loaded = page.load(signal => get('/api/v1/program', { signal }));
   const output = page.load(async signal =>
     has('admin')
-      ? (await call('GET', '/api/v1/program/output', { signal, query: { node: shown || null } })).text()
+      ? callForText('GET', '/api/v1/program/output', { signal, query: { node: shown || null } })
       : null,
   );
   page.poll(3000, loaded);
