@@ -12,8 +12,8 @@ internal sealed class GraftBatchFactory(
     IDbContextOptions options
 ) : IModificationCommandBatchFactory
 {
-    // The default is large, because a save that exceeds one batch needs a transaction, whose statements every node
-    // executes again.
+    // The default is large, because a save that exceeds one batch needs a transaction, whose statements are executed
+    // again at commit.
     private readonly int _sizeMax = options.FindExtension<GraftOptionsExtension>()?.MaxBatchSize ?? 10_000;
 
     // An application that disables automatic transactions expects each row to be saved independently.

@@ -38,7 +38,7 @@ internal sealed class StatementGate(SqliteConnection connection, SqlErrors error
     /// <param name="text">As for <see cref="SqliteConnection.TryPrepare"/>.</param>
     /// <param name="names">The current schema.</param>
     /// <param name="rights">The sender's permissions; null if the sender may read and write everything.</param>
-    /// <param name="isWrite">Whether every node executes the statement.</param>
+    /// <param name="isWrite">Whether the statement is part of a replicated write.</param>
     /// <param name="statement">The statement; null if it is rejected or the text contains none.</param>
     /// <param name="used">The number of bytes consumed.</param>
     /// <returns>The SQLite result code.</returns>
