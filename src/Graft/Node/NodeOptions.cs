@@ -269,7 +269,7 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets the size of one log segment file in bytes. Must be a multiple of 4 KiB between 64 KiB and 1 GiB.
-    /// The node creates two segments at startup.
+    /// The node preallocates three spare segments, so even an empty log uses four times this size.
     /// </summary>
     /// <remarks>
     /// With small segments, the node takes snapshots earlier than <see cref="SnapshotLogBytes"/> specifies and retains
