@@ -37,7 +37,7 @@ internal static class SettingCatalog
         "timeout",
         "GRAFT_TIMEOUT",
         "--timeout",
-        "Timeout for the whole command"
+        "Timeout for the whole command. If unset, SQL writes and long operations get more time than the default"
     )
     {
         Default = "5s",
@@ -335,7 +335,8 @@ internal static class SettingCatalog
         "allow-anonymous",
         "GRAFT_ALLOW_ANONYMOUS",
         "--allow-anonymous",
-        "Accept unauthenticated connections from other machines. Anyone who can reach the port has full access"
+        "Let a node without a cluster secret accept connections from other machines. Anyone who can reach the "
+            + "port then has full access"
     )
     {
         Use = SettingUse.Nodes,

@@ -170,8 +170,8 @@ public sealed class ServerOptions
     /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. When this
     /// memory budget is used up, the server rejects further requests as busy. Large responses have a separate budget of
     /// the same size. Each user may use up to three quarters of each budget, or enough memory for one body of the
-    /// maximum size if that is more. Without authentication, this share applies to each client address. If you
-    /// don't set this option, it is an eighth of <see cref="MemoryBytes"/>, from 96 to 256 MiB.
+    /// maximum size if that is more. Without authentication, this share applies to each client address. If you don't
+    /// set this option, it is an eighth of <see cref="MemoryBytes"/>, but at least 96 MiB and at most 256 MiB.
     /// </summary>
     public long RequestsBytesMax
     {

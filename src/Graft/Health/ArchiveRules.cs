@@ -23,7 +23,7 @@ internal static class ArchiveRules
     internal static readonly ConditionKind Archives = new(
         "archives",
         HealthQuestion.Restore,
-        "Some nodes have no archive, or another one.",
+        "Only some nodes have an archive, or the nodes use different archives.",
         "Start all nodes with the same `--archive`."
     );
 

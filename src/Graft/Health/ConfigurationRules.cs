@@ -40,8 +40,8 @@ internal static class ConfigurationRules
     internal static readonly ConditionKind WebhookHost = new(
         "webhook-host",
         HealthQuestion.Write,
-        "A node may not call the receiver of a webhook.",
-        "Restart the node with `--webhook-host`."
+        "A webhook's host isn't in a node's list of allowed hosts, so delivery fails while that node is the leader.",
+        "Add the host to the node's `--webhook-host`, and restart the node."
     );
 
     internal static readonly ConditionKind Priority = new(

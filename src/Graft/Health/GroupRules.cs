@@ -15,8 +15,9 @@ internal static class GroupRules
     internal static readonly ConditionKind Voters = new(
         "group-voters",
         HealthQuestion.Write,
-        "Such a group has an unresponsive voter, a member that the default group lacks, or a lower fault tolerance.",
-        "Start, add or remove the member."
+        "A group other than the default group has an unresponsive voter, has a member that isn't in the default "
+            + "group, or tolerates fewer failures than the default group.",
+        "Make sure that the voter is running and hosts the group, remove the extra member, or add voters to the group."
     );
 
     internal static readonly ConditionKind Pending = new(

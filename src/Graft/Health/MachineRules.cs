@@ -8,7 +8,7 @@ internal static class MachineRules
     internal static readonly ConditionKind Disk = new(
         "disk",
         HealthQuestion.Write,
-        "A node's disk is full. Warns if the data can grow by less than a tenth.",
+        "A node's disk is full. Warns if there isn't enough space for the data to grow by 10%.",
         "Free up or add disk space, or delete data. No restart is needed."
     );
 

@@ -16,8 +16,8 @@ internal static class MemberRules
     internal static readonly ConditionKind Behind = new(
         "behind",
         HealthQuestion.Write,
-        "A voter took more than 5 seconds to receive an entry of some group. A lag of 10,000 entries, and a "
-            + "member that is still joining, only warn.",
+        "A voter took more than 5 seconds to receive a log entry in one of its groups. Otherwise, this only "
+            + "warns that a member is still joining or is more than 10,000 entries behind.",
         "Wait. If this persists, [check its disk and network](slow.md)."
     );
 

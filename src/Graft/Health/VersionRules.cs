@@ -15,7 +15,7 @@ internal static class VersionRules
     internal static readonly ConditionKind Library = new(
         "library",
         HealthQuestion.Write,
-        "A node has another SQLite version or other SQL rules than the cluster uses.",
+        "A node's SQLite version or SQL rules differ from the cluster's.",
         "Finish the [upgrade](upgrade.md)."
     );
 
@@ -29,7 +29,7 @@ internal static class VersionRules
     internal static readonly ConditionKind Upgrade = new(
         "upgrade",
         HealthQuestion.Restart,
-        "The command is newer than the nodes, and the cluster isn't ready for a rolling upgrade.",
+        "The `graft` command is newer than at least one node, and the cluster isn't ready for a rolling upgrade.",
         "Resolve the other conditions first."
     );
 

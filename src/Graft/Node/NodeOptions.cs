@@ -164,8 +164,8 @@ public sealed class NodeOptions
     /// node.
     /// </summary>
     /// <remarks>
-    /// With the default of 500 ms, ten heartbeats may be lost, and a long garbage collection does not depose the
-    /// leader.
+    /// With the default of 500 ms, a node starts an election only after missing about ten heartbeats, so a garbage
+    /// collection pause rarely deposes the leader.
     /// </remarks>
     public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromMilliseconds(500);
 
@@ -226,8 +226,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets how many bytes the log grows before the node takes a snapshot. Must be positive. The actual
-    /// threshold is the larger of this value and four times the size of the last snapshot, or less than twice
-    /// that size under effects replication.
+    /// threshold is the larger of this value and four times the size of the last snapshot. Under effects replication,
+    /// the threshold is the larger of this value and twice the amount by which the last snapshot exceeds this value.
     /// </summary>
     /// <remarks>
     /// With the default of 64 MiB, a restarted node has few entries to replay, and a node with a small state rarely
@@ -237,8 +237,9 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets how many log entries are retained after a snapshot for slightly lagging followers. Followers that
-    /// lag further receive the whole snapshot. Fewer entries are retained if their total size exceeds both the snapshot
-    /// and <see cref="SnapshotLogBytes"/>.
+    /// lag further receive the whole snapshot. Fewer entries are retained if their total size exceeds both the
+    /// snapshot's size and <see cref="SnapshotLogBytes"/>, or if disk space is low. Under effects replication, the size
+    /// limits are a quarter of the snapshot's size and half of <see cref="SnapshotLogBytes"/>.
     /// </summary>
     public ulong TrailingEntries { get; set; } = 10_000;
 
