@@ -77,5 +77,10 @@ public sealed class DemoTests : IAsyncDisposable
 
     // Disable diagnostics, because a killed runtime leaves its debugger pipes in TMPDIR.
     private ExampleProcess Start(params string[] typed) =>
-        ExampleProcess.Start(GraftCommand.Project, typed, ("TMPDIR", _root), ("DOTNET_EnableDiagnostics", "0"));
+        ExampleProcess.Start(
+            GraftCommand.Project,
+            [.. typed, "--timeout", HangLimit.Argument],
+            ("TMPDIR", _root),
+            ("DOTNET_EnableDiagnostics", "0")
+        );
 }

@@ -53,7 +53,7 @@ internal sealed class DemoRun : IAsyncDisposable
     }
 
     /// <summary>Starts the nodes and loads the sample data.</summary>
-    internal async Task StartAsync(CancellationToken cancellation)
+    internal async Task StartAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         Directory.CreateDirectory(_directory);
         Print($"Starting a temporary {_nodes.Length}-node cluster in {_directory} ...\n");
@@ -71,8 +71,8 @@ internal sealed class DemoRun : IAsyncDisposable
 
         // In a cluster kept from an earlier run, the tables already exist, so this request fails and changes nothing.
         byte[] sample = SqlWire.Encode(new SqlRequest([new SqlStatement(DemoSample.Sql)]) { AllOrNothing = true });
-        SqlAnswer loaded = SqlWire.DecodeAnswer((await _client.WriteAsync(sample, _run.Timeout, cancellation)).Answer);
-        MembersView view = await _client.Roster.ListAsync(_run.Timeout, cancellation);
+        SqlAnswer loaded = SqlWire.DecodeAnswer((await _client.WriteAsync(sample, timeout, cancellation)).Answer);
+        MembersView view = await _client.Roster.ListAsync(timeout, cancellation);
         _ = _watch.Observe(_run.Terminal.Time.GetUtcNow(), view).Count();
         PrintReady(view, loaded.FirstFailure is null);
     }

@@ -98,11 +98,13 @@ internal static class DemoVerb
     {
         await using (demo)
         {
+            // The first write runs code that isn't compiled yet, so the usual timeout is too short on a busy machine.
+            TimeSpan timeout = run.Timeout > StartTimeout ? run.Timeout : StartTimeout;
             using var startTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            startTimeout.CancelAfter(StartTimeout);
+            startTimeout.CancelAfter(timeout);
             try
             {
-                await demo.StartAsync(startTimeout.Token);
+                await demo.StartAsync(timeout, startTimeout.Token);
                 await demo.WatchAsync(length, noInput ? null : DemoKeys.Listen(run.Terminal), cancellation);
             }
             catch (Exception thrown) when (thrown is GraftException or OperationCanceledException)
