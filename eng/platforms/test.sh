@@ -22,6 +22,7 @@ run_job() {
   local platform=${1%:*} quick=(--filter-not-trait Tier=All)
   case $1 in
     cluster) eng/platforms/cluster.sh win-x64 linux-arm64 ;;
+    *:demo) eng/platforms/demo.sh "$platform" ;;
     *:disk) run_xunit "$platform" Graft.Storage.Tests --filter-class "${disk_classes[@]}" ;;
     *:Graft.Storage.Tests) run_xunit "$platform" "${1#*:}" "${quick[@]}" --filter-not-class "${disk_classes[@]}" ;;
     *) run_xunit "$platform" "${1#*:}" "${quick[@]}" ;;
@@ -49,5 +50,6 @@ timed build dotnet msbuild "$solution" -restore -p:Configuration=Release \
 
 echo "Testing (built in $SECONDS s)"
 jobs=(cluster "${projects[@]/#/win-x64:}" "${projects[@]/#/linux-musl-x64:}" {win-x64,linux-musl-x64,linux-arm64}:disk)
+jobs+=(win-x64:demo)
 timed tests run_jobs "${jobs[@]}"
 summarize "${jobs[@]}"
