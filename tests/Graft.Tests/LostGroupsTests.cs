@@ -43,6 +43,23 @@ public sealed class LostGroupsTests
             Assert.Equal("1:x", await WriteAsync(group, "x"));
         });
 
+    [Fact]
+    public void A_node_without_a_host_logs_the_corruption_that_it_finds_at_startup() =>
+        MemoryCluster.Play(async world =>
+        {
+            var log = new TestLog();
+            await StartAsync(world);
+            await world.StopAsync("c");
+            Damage(world.Disks["c"], isWhole: true);
+            world.Configure += (_, options) => options.Logger = log;
+
+            GraftNode node = await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+
+            Assert.NotEmpty(node.Notes);
+            Assert.Equal(node.Notes.Count, log.Count(1003));
+        });
+
     // Only the leader and the recovered node are running, so the new group needs both.
     [Fact]
     public void A_group_opened_during_repair_can_be_bootstrapped_later() =>

@@ -119,11 +119,6 @@ internal sealed partial class GraftService(
                 _stop.Token
             );
             _node = node;
-            foreach (string note in node.Notes)
-            {
-                Log.Found(logger, node.Id, note);
-            }
-
             Log.Started(logger, node.Id, node.Cluster, Describe(node.Origin), node.Address.ToString());
             if (node.Origin == NodeOrigin.Founded && nodeOptions.Peers.Count == 0)
             {
@@ -324,9 +319,6 @@ internal sealed partial class GraftService(
 
         [LoggerMessage(1002, LogLevel.Information, "{Node} has stopped and closed its log cleanly.")]
         internal static partial void Stopped(ILogger logger, Consensus.NodeId node);
-
-        [LoggerMessage(1003, LogLevel.Warning, "{Node} reported at startup: {Note}")]
-        internal static partial void Found(ILogger logger, Consensus.NodeId node, string note);
 
         [LoggerMessage(1004, LogLevel.Critical, "{Node} has failed and no longer serves requests: {Reason}")]
         internal static partial void Failed(ILogger logger, Consensus.NodeId node, string reason, Exception failure);

@@ -545,6 +545,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             cancellation
         );
         _runtime.Events?.SetName(Id, _addresses.Announced);
+        _runtime.Events?.FoundAtStartup(Notes);
         GroupActor? own = _runtime.FindOrCreate(DefaultGroup);
         _maintenance.SettleGroups(unconfirmed);
         GroupActor[] missing = await _joiner.RunAsync(own, isNewNode, cancellation);

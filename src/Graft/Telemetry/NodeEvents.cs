@@ -38,6 +38,14 @@ internal sealed partial class NodeEvents : Actor
     /// <summary>Records a node's announced name and address, so that messages can show them.</summary>
     internal void SetName(NodeId node, string announced) => _logger.SetName(node, announced);
 
+    internal void FoundAtStartup(IEnumerable<string> notes)
+    {
+        foreach (string note in notes)
+        {
+            Write(logger => Log.Found(logger, _node, note));
+        }
+    }
+
     internal void Leads(GroupId group, Term term) => Write(logger => Log.Leads(logger, _node, group, term));
 
     /// <param name="group">The group.</param>
@@ -336,6 +344,9 @@ internal sealed partial class NodeEvents : Actor
 
     private static partial class Log
     {
+        [LoggerMessage(1003, LogLevel.Warning, "{Node} reported at startup: {Note}")]
+        internal static partial void Found(ILogger logger, NodeId node, string note);
+
         [LoggerMessage(1101, LogLevel.Error, "{Reason}")]
         internal static partial void Halted(ILogger logger, string reason, Exception? thrown);
 
