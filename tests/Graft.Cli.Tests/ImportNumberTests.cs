@@ -113,16 +113,6 @@ public sealed class ImportNumberTests : IDisposable
     public void Other_columns_show_the_decimal_separator(string text, string stored) =>
         Assert.Equal(stored, Import(text).Stored);
 
-    [Theory]
-    [InlineData("-9999", "REAL 1.5|NULL|-9999")]
-    [InlineData("-9999.0", "REAL 1.5|-9999|NULL")]
-    public void The_null_option_matches_a_JSON_number_as_written(string marker, string stored)
-    {
-        const string Text = """[{"a":1.5},{"a":-9999},{"a":-9999.0}]""";
-
-        Assert.Equal(stored, Import(Text, new() { Nulls = [marker] }, format: ImportFormat.JsonLines).Stored);
-    }
-
     [Fact]
     public void A_marker_among_JSON_numbers_is_null()
     {

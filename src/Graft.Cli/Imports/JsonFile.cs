@@ -259,9 +259,6 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
             case JsonValueKind.String:
                 string text = value.GetString()!;
                 return options.Nulls.Contains(text, StringComparer.Ordinal) ? SqlValue.Null : SqlValue.FromText(text);
-            case JsonValueKind.Number
-                when options.Nulls.Count > 0 && options.Nulls.Contains(value.GetRawText(), StringComparer.Ordinal):
-                return SqlValue.Null;
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
             case JsonValueKind.Number
