@@ -9,7 +9,7 @@ public sealed class SocketListenerTests
 {
     [Fact]
     public Task A_connection_without_an_address_does_not_stop_the_listener() =>
-        AcceptAfterAsync(Task.FromException<Socket>(new ArgumentException("The socket address is invalid.")));
+        AcceptAfterAsync(Task.FromException<Socket>(InvalidAddress(new SocketAddress(AddressFamily.InterNetworkV6))));
 
     [Fact]
     public async Task A_connection_that_rejects_its_options_is_closed_and_skipped()
@@ -21,6 +21,9 @@ public sealed class SocketListenerTests
 
         Assert.True(broken.SafeHandle.IsClosed);
     }
+
+    private static ArgumentException InvalidAddress(SocketAddress address) =>
+        new($"The address {address} is invalid.", nameof(address));
 
     private static async Task AcceptAfterAsync(Task<Socket> first)
     {
