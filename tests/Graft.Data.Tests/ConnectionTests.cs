@@ -207,6 +207,7 @@ public sealed class ConnectionTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_new_connection_detects_a_replaced_cluster()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;

@@ -37,6 +37,7 @@ public sealed class LeaseTransactionTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Tier", "All")]
     public void An_embedded_transaction_uses_the_lease_on_request(bool usesLease) =>
         DataWorld.Play(async world =>
         {

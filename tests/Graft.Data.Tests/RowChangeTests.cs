@@ -6,6 +6,7 @@ namespace Graft.Data.Tests;
 public sealed class RowChangeTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public void The_stream_continues_exactly_once_through_the_loss_of_each_node_and_an_outage() =>
         DataWorld.Play(static async world =>
         {

@@ -24,6 +24,7 @@ public sealed class TutorialPageTests(SharedServer shared)
 
 #pragma warning disable xUnit1051, MA0040, CA2016 // A page shows the calls without a cancellation token.
     [Fact]
+    [Trait("Tier", "All")]
     public async Task The_programs_of_the_page_run()
     {
         await using GraftTestServer server = await GraftTestServer.StartAsync();

@@ -44,6 +44,7 @@ public sealed class DesignTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Migrations_and_compiled_models_are_written_for_a_context()
     {
         using Shop shop = server.OpenShop();

@@ -118,6 +118,7 @@ public sealed class RetryTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_transaction_whose_commit_never_arrived_is_retried()
     {
         var lost = new LostCommit(await BeginSessionAsync());

@@ -67,6 +67,7 @@ public sealed class HostTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Health_reports_readiness_and_leadership_under_separate_service_names()
     {
         await using GrpcNode first = await GrpcNode.StartAsync();

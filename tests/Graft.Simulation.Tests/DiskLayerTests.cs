@@ -8,6 +8,7 @@ public sealed class DiskLayerTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Tier", "All")]
     public void Writes_resume_on_small_disks(ulong seed) => Assert.Null(new DiskLayer().Simulate(seed, null).Failure);
 
     [Fact]

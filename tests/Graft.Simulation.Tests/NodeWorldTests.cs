@@ -79,6 +79,7 @@ public sealed class NodeWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_with_effects_replication_passes_and_applies_parts() =>
         NodeScenario.AssertPasses(
             1,

@@ -72,6 +72,7 @@ public sealed class SqliteWorldTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
     public void Subscribers_see_every_row_change_once_and_in_order_under_faults() => SeedSearch.Until(6, static seed =>
         {
             var subscribers = new ChangeSubscribers();

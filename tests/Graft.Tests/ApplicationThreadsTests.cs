@@ -8,6 +8,7 @@ namespace Graft.Tests;
 public sealed class ApplicationThreadsTests
 {
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Tokens_are_canceled_without_the_pool_while_their_callbacks_block()
     {
         using CancellationTokenSource limit = HangLimit.Start();
@@ -25,6 +26,7 @@ public sealed class ApplicationThreadsTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_blocked_logger_does_not_delay_the_group()
     {
         using CancellationTokenSource limit = HangLimit.Start();
@@ -40,6 +42,7 @@ public sealed class ApplicationThreadsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "All")]
     public async Task Calls_complete_while_the_callers_only_thread_waits_for_them(bool isScheduler)
     {
         using CancellationTokenSource limit = HangLimit.Start();

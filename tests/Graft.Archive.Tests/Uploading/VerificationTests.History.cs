@@ -48,6 +48,7 @@ public sealed partial class VerificationTests
         });
 
     [Fact]
+    [Trait("Tier", "All")]
     public void A_loss_ends_with_the_retention_period_even_if_that_is_extended_later() =>
         Play(async world =>
         {

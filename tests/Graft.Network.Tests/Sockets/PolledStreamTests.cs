@@ -101,6 +101,7 @@ public sealed class PolledStreamTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task More_bytes_than_the_buffers_hold_arrive_whole_at_a_slow_reader()
     {
         byte[] sent = RandomMessages.Bytes(new SeededRandom(1), 16 << 20);

@@ -92,6 +92,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "All")]
     public async Task A_half_close_is_forwarded(bool waitsForFiles)
     {
         using var program = new TcpListener(IPAddress.Loopback, 0);

@@ -42,6 +42,7 @@ public sealed class MembersFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task A_member_writes_the_members_file_and_deletes_it_on_removal()
     {
         string b = Path.Join(_root, "b");

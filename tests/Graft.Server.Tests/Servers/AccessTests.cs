@@ -236,6 +236,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(WriteForm.CreateGroup, ".....")]
     [InlineData(WriteForm.DeleteGroup, ".....")]
     [InlineData(WriteForm.SkipEntry, ".....")]
+    [Trait("Tier", "All")]
     public async Task Each_kind_of_write_requires_its_permission(WriteForm form, string expected)
     {
         await MakeAccountsAsync();

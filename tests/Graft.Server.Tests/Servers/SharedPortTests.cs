@@ -119,6 +119,7 @@ public sealed class SharedPortTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
     public async Task Without_a_quorum_status_metrics_and_local_reads_are_answered()
     {
         TestServer a = await StartAsync();
