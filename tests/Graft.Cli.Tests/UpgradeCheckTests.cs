@@ -30,6 +30,14 @@ public sealed class UpgradeCheckTests
             StringComparison.Ordinal
         );
 
+    [Fact]
+    public void A_witness_does_not_keep_a_rollback_possible() =>
+        Assert.Contains(
+            "until the last node other than a witness is upgraded",
+            Look(voters: 3, down: 0, ["0.2.0", "0.1.0", "0.1.0"], witness: 2),
+            StringComparison.Ordinal
+        );
+
     [Theory]
     [InlineData(3, 1)]
     [InlineData(1, 0)]
@@ -44,7 +52,10 @@ public sealed class UpgradeCheckTests
     public void An_up_to_date_cluster_gets_no_upgrade_advice() =>
         Assert.Equal("", Look(voters: 3, down: 0, "0.2.0", "0.3.0", ""));
 
-    private static string Look(int voters, int down, params string[] versions)
+    private static string Look(int voters, int down, params string[] versions) =>
+        Look(voters, down, versions, witness: null);
+
+    private static string Look(int voters, int down, string[] versions, int? witness)
     {
         ulong[] ids = [.. Enumerable.Range(1, voters).Select(static id => (ulong)id)];
         var members = Membership.Of(ids);
@@ -70,7 +81,10 @@ public sealed class UpgradeCheckTests
             ]
         );
         var vitals = new MemberHealth([
-            .. versions.Select((version, i) => new MemberHealth.Row(new NodeId(ids[i]), new() { Version = version })),
+            .. versions.Select(
+                (version, i) =>
+                    new MemberHealth.Row(new NodeId(ids[i]), new() { Version = version, IsWitness = i == witness })
+            ),
         ]);
         var health = HealthReport.Evaluate(ClusterHealth.FactsOf(view, vitals) with { OfferedVersion = Offered });
         var checks = new Checks();

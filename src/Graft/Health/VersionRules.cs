@@ -49,13 +49,16 @@ internal static class VersionRules
             yield break;
         }
 
+        // The switch to new SQL rules doesn't wait for witnesses.
+        string last = facts.Reports.Exists(static each => each.Vitals.IsWitness) ? "node other than a witness" : "node";
         int done = facts.Reports.Count - older.Count;
         yield return isSound && facts.Default.View is { IsChanging: false }
             ? Upgrade.Ok(
                 done == 0
                     ? $"the cluster is ready for a rolling upgrade to graft {offered}, one node at a time"
                     : $"the upgrade to graft {offered} can continue: {done} of {facts.Reports.Count} nodes upgraded",
-                $"until the last node is upgraded, you can roll back by reinstalling graft {older[0].Vitals.Version}. "
+                $"until the last {last} is upgraded, "
+                    + $"you can roll back by reinstalling graft {older[0].Vitals.Version}. "
                     + "After that, the only way to roll back is to restore a backup, so make one now",
                 Help
             )
