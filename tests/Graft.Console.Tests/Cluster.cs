@@ -9,12 +9,10 @@ namespace Graft.Pages.Tests;
 internal sealed class Cluster : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-console-");
-    private readonly SlowClock _clock = new();
-    private readonly ITimer _ticks;
     private readonly List<GraftServer> _nodes = [];
     private readonly string? _secretFile;
 
-    private Cluster(string? secretFile) => (_secretFile, _ticks) = (secretFile, _clock.IgnoreStalls());
+    private Cluster(string? secretFile) => _secretFile = secretFile;
 
     /// <summary>Starts a cluster of voters. Any of them may be the leader.</summary>
     /// <param name="voters">The number of voters.</param>
@@ -53,7 +51,7 @@ internal sealed class Cluster : IAsyncDisposable
             options.Join.Add(_nodes[0].Address);
         }
 
-        var parts = new ServerParts { Time = _clock };
+        var parts = new ServerParts { Time = SlowClock.WithoutStalls };
         _nodes.Add(await GraftServer.StartAsync(options, parts, TestContext.Current.CancellationToken));
     }
 
@@ -70,7 +68,6 @@ internal sealed class Cluster : IAsyncDisposable
             await node.DisposeAsync();
         }
 
-        await _ticks.DisposeAsync();
         _directory.Delete(recursive: true);
     }
 }

@@ -30,7 +30,7 @@ public sealed class SecuredServer : IAsyncLifetime
 
     internal KeptLog Log { get; init; } = new() { Least = LogLevel.Warning };
 
-    /// <summary>The nodes' clock, which is slow unless a node starts or stops. Null for the real clock.</summary>
+    /// <summary>The nodes' clock, which is slow unless a node starts or stops. Null for the default.</summary>
     internal SlowClock? Time { get; init; }
 
     public async ValueTask InitializeAsync()

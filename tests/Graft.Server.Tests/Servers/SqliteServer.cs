@@ -24,7 +24,7 @@ internal sealed class SqliteServer : IAsyncDisposable
     /// <param name="join">The server to join, or null to bootstrap.</param>
     /// <param name="directory">A data directory that is kept after disposal, or null for a temporary one.</param>
     /// <param name="configure">Sets further options.</param>
-    /// <param name="time">The node's clock, or null for the real one.</param>
+    /// <param name="time">The node's clock, or null for one that ignores stalls.</param>
     internal static async Task<SqliteServer> StartAsync(
         SqliteServer? join = null,
         string? directory = null,
@@ -58,7 +58,7 @@ internal sealed class SqliteServer : IAsyncDisposable
         return new SqliteServer(
             await GraftServer.StartAsync(
                 options,
-                new ServerParts { Time = time },
+                new ServerParts { Time = time ?? SlowClock.WithoutStalls },
                 TestContext.Current.CancellationToken
             ),
             data,

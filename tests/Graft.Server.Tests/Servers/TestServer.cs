@@ -1,5 +1,6 @@
 using Graft.Network;
 using Graft.Storage;
+using Graft.Testing;
 using Graft.Tests;
 
 namespace Graft.Server.Tests;
@@ -69,7 +70,7 @@ internal sealed class TestServer : IAsyncDisposable
             Disk = new MemoryDisk(),
             Machine = () => machine,
             Database = group => database = new ScriptedDatabase(group),
-            Time = time ?? TimeProvider.System,
+            Time = time ?? SlowClock.WithoutStalls,
         };
         seams = change?.Invoke(seams) ?? seams;
         GraftServer server = await GraftServer.StartAsync(options, seams, TestContext.Current.CancellationToken);

@@ -13,9 +13,16 @@ internal sealed class SlowClock : TimeProvider
     // Nodes delay batches and commit notices by a few milliseconds. The clock skips such waits.
     private static readonly TimeSpan SkipMax = TimeSpan.FromMilliseconds(9);
 
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly Lazy<SlowClock> Shared = new(StartWithoutStalls);
+
     private readonly Lock _gate = new();
     private (long Real, long Own, int Divisor) _since = (0, 0, 1);
     private long _stepMax = long.MaxValue;
+    private ITimer? _ticks;
+
+    /// <summary>Runs at the real speed, but counts a stall of the process or its thread pool as only 50 ms.</summary>
+    internal static TimeProvider WithoutStalls => Shared.Value;
 
     public override long GetTimestamp()
     {
@@ -47,17 +54,15 @@ internal sealed class SlowClock : TimeProvider
         }
     }
 
-    /// <summary>Runs at the real speed, but counts a stall of the process or its thread pool as only 20 ms.</summary>
-    /// <returns>The timer that keeps the clock running.</returns>
-    internal ITimer IgnoreStalls()
+    private static SlowClock StartWithoutStalls()
     {
-        lock (_gate)
+        var clock = new SlowClock { _since = (System.GetTimestamp(), 0, 1), _stepMax = System.TimestampFrequency / 20 };
+        using (ExecutionContext.SuppressFlow())
         {
-            SetSlow(false);
-            _stepMax = TimestampFrequency / 50;
+            clock._ticks = System.CreateTimer(_ => clock.SetSlow(false), null, TimeSpan.Zero, TickInterval);
         }
 
-        return System.CreateTimer(_ => SetSlow(false), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(10));
+        return clock;
     }
 
     private void SkipTo(long timestamp)
@@ -106,9 +111,14 @@ internal sealed class SlowClock : TimeProvider
                 }
 
                 TimeSpan left = due - _clock.GetElapsedTime(start);
-                if (left > SkipMax)
+
+                // The shared clock never skips, because that would shorten the timeouts of other tests.
+                if (left > (_clock._ticks is null ? SkipMax : TimeSpan.Zero))
                 {
-                    _real.Change(left, Timeout.InfiniteTimeSpan);
+                    _real.Change(
+                        TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)),
+                        Timeout.InfiniteTimeSpan
+                    );
                     return;
                 }
 
