@@ -82,13 +82,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     {
         while (buffer.Length > 0)
         {
-            int sent = _socket.Send(buffer.Span, SocketFlags.None, out SocketError error);
-            if (error is not (SocketError.Success or SocketError.WouldBlock))
-            {
-                throw ToException(error);
-            }
-
-            buffer = buffer[sent..];
+            buffer = buffer[Send(buffer.Span)..];
             if (buffer.Length > 0)
             {
                 await WaitWritableAsync(cancellationToken);
@@ -227,6 +221,20 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         }
     }
 
+    // An abort gives the same error whether it meets a transfer that waits or one that runs.
+    private int Send(ReadOnlySpan<byte> buffer)
+    {
+        try
+        {
+            int sent = _socket.Send(buffer, SocketFlags.None, out SocketError error);
+            return error is SocketError.Success or SocketError.WouldBlock ? sent : throw ToException(error);
+        }
+        catch (ObjectDisposedException)
+        {
+            throw ToException(SocketError.OperationAborted);
+        }
+    }
+
     // Returns false if no data is available yet.
     private bool TryReceive(Span<byte> buffer, out int count, out Exception? failure)
     {
@@ -238,9 +246,9 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
             First ??= count > 0 ? buffer[0] : null;
             return error != SocketError.WouldBlock;
         }
-        catch (ObjectDisposedException exception)
+        catch (ObjectDisposedException)
         {
-            failure = exception;
+            failure = ToException(SocketError.OperationAborted);
             return true;
         }
     }

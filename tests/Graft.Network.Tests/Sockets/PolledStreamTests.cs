@@ -101,6 +101,15 @@ public sealed class PolledStreamTests : IDisposable
     }
 
     [Fact]
+    public async Task A_read_and_a_write_after_an_abort_fail_like_those_that_waited()
+    {
+        _stream.Abort();
+
+        await Assert.ThrowsAsync<IOException>(() => _stream.ReadAsync(new byte[1], _cut.Token).AsTask());
+        await Assert.ThrowsAsync<IOException>(() => _stream.WriteAsync(new byte[1], _cut.Token).AsTask());
+    }
+
+    [Fact]
     [Trait("Tier", "All")]
     public async Task More_bytes_than_the_buffers_hold_arrive_whole_at_a_slow_reader()
     {
