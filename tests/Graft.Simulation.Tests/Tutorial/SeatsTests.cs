@@ -5,7 +5,6 @@ namespace Theatre;
 public sealed class SeatsTests
 {
     [Fact]
-    [Trait("Tier", "All")]
     public void A_seat_is_promised_to_one_guest_whatever_fails()
     {
         SimulationReport report = MachineSimulation
