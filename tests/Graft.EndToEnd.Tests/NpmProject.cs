@@ -68,20 +68,19 @@ internal sealed class NpmProject(string directory)
             UseShellExecute = false,
         };
         using Process process = Process.Start(start)!;
+        Task<string> output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        Task<string> error = process.StandardError.ReadToEndAsync(CancellationToken.None);
         try
         {
-            Task<string> output = process.StandardOutput.ReadToEndAsync(cancellation);
-            Task<string> error = process.StandardError.ReadToEndAsync(cancellation);
             await process.WaitForExitAsync(cancellation);
-            return (process.ExitCode, await output + await error);
         }
-        finally
+        catch (OperationCanceledException late)
         {
-            if (!process.HasExited)
-            {
-                process.Kill(entireProcessTree: true);
-            }
+            process.Kill(entireProcessTree: true);
+            throw new OperationCanceledException($"{program} was stopped:\n{await output}{await error}", late);
         }
+
+        return (process.ExitCode, await output.WaitAsync(cancellation) + await error.WaitAsync(cancellation));
     }
 
     // Returns the node_modules directory for the folder's lock file.

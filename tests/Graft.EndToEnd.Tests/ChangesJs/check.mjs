@@ -19,6 +19,7 @@ async function post(node, path, body) {
 }
 
 async function until(condition) {
+  console.log(`Waiting for ${condition}`);
   while (!condition()) {
     await sleep(20);
   }
@@ -71,12 +72,16 @@ source.onmessage = event => {
     process.kill(Number(pid), 'SIGKILL');
   }
 };
+source.onerror = error => assert.notEqual(source.readyState, EventSource.CLOSED, error.message);
 await once(source, 'heartbeat');
 
-// The node may be killed before it responds.
-await post(nodes[0], '/db/execute', insert(1, batch)).catch(() => {});
+// The node may be killed before it responds. Any earlier failure may mean that the rows weren't inserted.
+while (streamed.length < 100 && !(await post(nodes[0], '/db/execute', insert(1, batch)).catch(console.log))) {
+  await sleep(100);
+}
+
 await until(() => streamed.length >= 100);
-while (!(await post(nodes[1], '/db/execute', insert(batch + 1, batch + 10)).catch(() => null))) {
+while (!(await post(nodes[1], '/db/execute', insert(batch + 1, batch + 10)).catch(console.log))) {
   await sleep(100);
 }
 
