@@ -365,20 +365,28 @@ public sealed class WriteLockTests
         Play(
             static async (world, at) =>
             {
-                SqlTransaction holder = await at("a").BeginAsync(Locking);
-                await RunAsync(holder, $"{Add} RETURNING n");
-                world.Silence("b");
-                Task transfer = at("a").Group.TransferLeadershipAsync(world.Nodes["b"].Id);
-                await world.World.DelayAsync(Flush);
+                GraftGroup group = at("a").Group;
+                SqlTransaction holder = await SqlTransaction.BeginAsync(
+                    (query, level, cancellation) => group.QueryAsync(query, level, Limit, cancellation),
+                    async (command, cancellation) =>
+                    {
+                        // The transfer begins while the commit is on its way from a client to the leader.
+                        world.Silence("b");
+                        Task transfer = group.TransferLeadershipAsync(world.Nodes["b"].Id, default, cancellation);
+                        await world.World.DelayAsync(Flush);
+                        var direct = new WriteOptions { IsLocalOnly = true };
+                        Task<WriteResult> commit = group.WriteAsync(command, direct, cancellation).AsTask();
+                        Assert.False(transfer.IsCompleted);
+                        await WriteAsync(at("a"), "UPDATE t SET n = n * 10");
+                        await transfer;
+                        return await commit;
+                    },
+                    Locking
+                );
+                await RunAsync(holder, Add);
 
-                // A client that is connected to the leader sends its commit with this option.
-                Task commit = holder.CommitAsync(new WriteOptions { IsLocalOnly = true }).AsTask();
-                await world.World.DelayAsync(Flush);
-                Assert.False(transfer.IsCompleted);
-                await WriteAsync(at("a"), "UPDATE t SET n = n * 10");
+                await holder.CommitAsync();
 
-                await commit;
-                await transfer;
                 Assert.Equal("10", await QueryAsync(at("a"), Read));
             }
         );
