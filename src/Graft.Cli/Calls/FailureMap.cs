@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Authentication;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -186,6 +187,8 @@ internal static class FailureMap
                 ? "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
             : connectErrors.Any(static error => error is NoTlsException)
                 ? "to connect without TLS, remove --tls, --ca and --cert"
+            : connectErrors.Any(static error => error.InnerException is AuthenticationException)
+                ? "if the node's certificate isn't trusted, specify its certificate authority with --ca FILE"
             : null;
         return advice is not null ? failure with { Facts = failure.Facts.Add(advice), Hints = [] }
             : connectErrors.Any(NodeErrorText.IsWaitingForCluster)

@@ -1,3 +1,4 @@
+using System.Security.Authentication;
 using Graft.Network;
 
 namespace Graft.Cli;
@@ -23,6 +24,12 @@ internal static class ClusterChecks
         try
         {
             (_, view, seen, vitals) = await HealthQuery.ExamineAsync(run, connection, cancellation);
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Unreachable && IsListening(connection))
+        {
+            Failure failure = failed.Failure;
+            checks.Add(CheckLevel.Fail, failure.Message, string.Join("; ", failure.Facts));
+            return false;
         }
         catch (FailureException failed) when (failed.Failure.Code is FailureCode.NoQuorum or FailureCode.Unreachable)
         {
@@ -52,6 +59,13 @@ internal static class ClusterChecks
         // The foreign keys of an application under graft run are the application's own business.
         return facts.Vitals.Exists(static each => each.TimeZone.Length > 0) && !facts.HasProgram;
     }
+
+    // These handshake errors show that a process accepted the connection, so starting a node would not help.
+    private static bool IsListening(Connection connection) =>
+        Array.Exists(connection.Client.ListConnectErrors(), IsHandshakeError);
+
+    private static bool IsHandshakeError(IOException error) =>
+        error is HandshakeClosedException or NoTlsException or { InnerException: AuthenticationException };
 
     private static void AddLeaderless(Checks checks, Invocation run, LeaderlessView? view)
     {
