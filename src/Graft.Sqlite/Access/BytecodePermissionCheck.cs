@@ -9,7 +9,9 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// <para>
 /// Views and triggers run with their own privileges: permission to read a view, or to write a table, covers everything
-/// that the view reads or the table's triggers do. Foreign key lookups need no permission either.
+/// that the view reads or the table's triggers do. The statement's own foreign key checks and cascades do need
+/// permission on the other table, because SQLite reports them as accesses of the statement itself (rule T6 in
+/// docs/internals/security.md).
 /// </para>
 /// <para>
 /// SQLite reports which view or trigger reads a table, but not reliably: the names of common table expressions are
