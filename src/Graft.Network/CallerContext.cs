@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Threading.Tasks.Sources;
 
 namespace Graft;
 
@@ -21,6 +22,13 @@ internal static class CallerContext
 
     /// <summary>Registers a context that drives a simulation, and that work must therefore never leave.</summary>
     internal static void Keep(SynchronizationContext context) => Simulations.TryAdd(context, null);
+
+    /// <summary>
+    /// Keeps the continuation of a pooled operation in the current simulation, if there is one. <c>AsTask</c> and
+    /// <c>ConfigureAwait(false)</c> ask for no context, so their continuations would run on the thread pool.
+    /// </summary>
+    internal static ValueTaskSourceOnCompletedFlags KeepSimulation(ValueTaskSourceOnCompletedFlags flags) =>
+        Simulation is null ? flags : flags | ValueTaskSourceOnCompletedFlags.UseSchedulingContext;
 
     /// <summary>
     /// Hides the caller's context from the rest of an <c>async</c> method. The runtime restores the context when the

@@ -52,5 +52,5 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
         object? state,
         short token,
         ValueTaskSourceOnCompletedFlags flags
-    ) => _source.OnCompleted(continuation, state, token, flags);
+    ) => _source.OnCompleted(continuation, state, token, CallerContext.KeepSimulation(flags));
 }

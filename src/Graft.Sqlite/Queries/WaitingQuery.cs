@@ -73,5 +73,5 @@ internal sealed class WaitingQuery(QueryPrincipal asker, bool isStream, long num
         object? state,
         short token,
         ValueTaskSourceOnCompletedFlags flags
-    ) => _source.OnCompleted(continuation, state, token, flags);
+    ) => _source.OnCompleted(continuation, state, token, CallerContext.KeepSimulation(flags));
 }

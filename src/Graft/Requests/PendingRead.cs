@@ -148,5 +148,5 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
         object? state,
         short token,
         ValueTaskSourceOnCompletedFlags flags
-    ) => _source.OnCompleted(continuation, state, token, flags);
+    ) => _source.OnCompleted(continuation, state, token, CallerContext.KeepSimulation(flags));
 }

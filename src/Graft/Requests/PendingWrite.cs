@@ -270,6 +270,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         ValueTaskSourceOnCompletedFlags flags
     )
     {
+        flags = CallerContext.KeepSimulation(flags);
         _isAwaitedAnywhere =
             (flags & ValueTaskSourceOnCompletedFlags.UseSchedulingContext) == 0
             || (SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default);

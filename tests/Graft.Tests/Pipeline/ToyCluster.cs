@@ -76,7 +76,6 @@ internal sealed class ToyCluster
     internal async Task CloseSessionAsync(WriteOptions session) =>
         await Actor().WriteAsync(WriteForm.CloseSession, default, session, CancellationToken.None);
 
-    // These await the write, because ValueTask.AsTask would complete on the thread pool.
     internal async Task KeepAliveAsync(WriteOptions session) =>
         await Actor().WriteAsync(WriteForm.KeepAlive, default, session, CancellationToken.None);
 
