@@ -385,7 +385,7 @@ public sealed class Endpoint : IAsyncDisposable
         _accepted.FindReceiver(node) is { } inbound
         && Time.GetElapsedTime(inbound.AcceptedAt) >= period
         && Time.GetElapsedTime(inbound.HeardAt) < period / 2
-        && FindPeer(node)?.Status is { IsConnected: false } outbound
+        && FindPeer(node) is { IsPeerRestarting: false, Status: { IsConnected: false } outbound }
         && Time.GetUtcNow() - outbound.Since >= period
             ? outbound.LastError
             : null;

@@ -88,6 +88,12 @@ public sealed class PeerLink
 
     internal Task Loop { get; private set; }
 
+    /// <summary>
+    /// Whether the peer has been rejecting this link as it starts or stops, for less than
+    /// <see cref="NetworkEvent.StartupGrace"/>. Thread-safe.
+    /// </summary>
+    internal bool IsPeerRestarting => _routineSince.HasValue;
+
     internal NodeAddress? Address
     {
         get
@@ -244,7 +250,9 @@ public sealed class PeerLink
                     pause.Reset();
                 }
 
-                await PauseAsync(pause.Next());
+                // A restarted server connects to us before it accepts connections, and gives no signal once it does.
+                TimeSpan delay = pause.Next();
+                await PauseAsync(IsPeerRestarting && delay > _options.PingInterval ? _options.PingInterval : delay);
             }
         }
         catch (Exception exception) when (_endpoint.Report(exception))
@@ -372,7 +380,7 @@ public sealed class PeerLink
     {
         lock (_gate)
         {
-            (_isConnected, _isSilent) = (true, false);
+            (_isConnected, _isSilent, _routineSince) = (true, false, null);
             (_connection, _incarnation, _since) = (dialed.Connection, dialed.Welcome.Incarnation, _time.GetUtcNow());
             _pings.Begin();
             _sender!.OnConnected(dialed.Welcome);

@@ -118,6 +118,28 @@ public sealed class LinkTests
             Assert.True(one.Peer(new NodeId(2)).Status.IsConnected);
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restarted_peer_that_is_not_ready_is_retried_promptly_and_reported_only_if_overdue(bool isOverdue) =>
+        TestNetwork.Play(async town =>
+        {
+            (Endpoint one, _) = await town.StartAsync(1);
+            one.SetAddress(new NodeId(2), TestNetwork.AddressOf(2));
+            await town.World.DelayAsync(TimeSpan.FromSeconds(30));
+            (Endpoint two, TestHost host) = await town.StartAsync(2);
+            host.Judgement = static _ => new HelloRefusal(RefusalCode.NotReady, 0, 0, "Starting.");
+            two.SetAddress(new NodeId(1), TestNetwork.AddressOf(1));
+
+            await town.World.DelayAsync(NetworkEvent.StartupGrace * (isOverdue ? 2 : 0.9));
+            string? error = one.FindOneWayError(new NodeId(2), NetworkEvent.StartupGrace / 2);
+            host.Judgement = static _ => null;
+            await town.World.DelayAsync(isOverdue ? one.Options.BackOffMax * 2 : one.Options.PingInterval * 1.1);
+
+            Assert.True(one.Peer(new NodeId(2)).Status.IsConnected);
+            Assert.Equal(isOverdue, error is not null);
+        });
+
     [Fact]
     public void A_new_address_is_used_by_the_next_attempt_and_ends_the_backoff() =>
         TestNetwork.Play(async town =>
