@@ -1,6 +1,7 @@
 using System.Text;
 using Graft.Network;
 using Graft.Server;
+using Graft.Storage;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;
@@ -25,30 +26,23 @@ public sealed class StateBackupTests : IDisposable
         NodeOptions options = OptionsOf("old");
         options.SecretFile = secret;
         var state = new Blob { Bytes = [.. Enumerable.Range(0, 2_500_000).Select(static i => (byte)(i % 251))] };
-        await using (GraftNode node = await GraftNode.StartAsync(options, () => state, Cancellation))
+        await using (GraftNode node = await StartAsync(options, state))
         {
             string[] backup = ["backup", BackupFile, "-c", $"{node.Address}"];
-            await new TestTerminal().ExpectAsync(4, backup);
-            await new TestTerminal().ExpectAsync(2, [.. backup, "--secret-file", secret, "--database", "x"]);
-            TestTerminal done = await new TestTerminal().ExpectAsync(0, [.. backup, "--secret-file", secret]);
-            await new TestTerminal().ExpectAsync(6, [.. backup, "--secret-file", secret]);
+            await NewTerminal().ExpectAsync(4, backup);
+            await NewTerminal().ExpectAsync(2, [.. backup, "--secret-file", secret, "--database", "x"]);
+            TestTerminal done = await NewTerminal().ExpectAsync(0, [.. backup, "--secret-file", secret]);
+            await NewTerminal().ExpectAsync(6, [.. backup, "--secret-file", secret]);
             Assert.Contains($"1 group of cluster {node.Cluster}", done.Out, StringComparison.Ordinal);
         }
 
-        TestTerminal online = await new TestTerminal().ExpectAsync(2, "restore", BackupFile, "--yes");
-        await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("old"));
-        TestTerminal unusable = await new TestTerminal().ExpectAsync(1, "restore", BackupFile, "--to", $"{secret}/x");
+        TestTerminal online = await NewTerminal().ExpectAsync(2, "restore", BackupFile, "--yes");
+        await NewTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("old"));
+        TestTerminal unusable = await NewTerminal().ExpectAsync(1, "restore", BackupFile, "--to", $"{secret}/x");
         Assert.DoesNotContain("delete", unusable.Talk, StringComparison.Ordinal);
-        await new TestTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--dry-run");
+        await NewTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--dry-run");
         Assert.False(Directory.Exists(PathOf("new")));
-        TestTerminal json = await new TestTerminal().ExpectAsync(
-            0,
-            "restore",
-            BackupFile,
-            "--to",
-            PathOf("new"),
-            "--json"
-        );
+        TestTerminal json = await NewTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--json");
         var restored = new Blob();
         await using GraftNode again = await GraftNode.StartAsync(OptionsOf("new"), () => restored, Cancellation);
         await again.Group().WaitAsync(cancellation: Cancellation);
@@ -62,18 +56,14 @@ public sealed class StateBackupTests : IDisposable
     [Trait("Tier", "All")]
     public async Task A_download_counts_as_a_backup_only_once_it_is_confirmed()
     {
-        await using GraftNode node = await GraftNode.StartAsync(
-            OptionsOf("old"),
-            static () => new Blob { Bytes = [1] },
-            Cancellation
-        );
+        await using GraftNode node = await StartAsync(OptionsOf("old"), new Blob { Bytes = [1] });
         int counted = 0;
         node.Runtime.Callbacks.BackedUp += () => counted++;
         await using CallConnection connection = await CallConnection.OpenAsync(
             new CallConnectionOptions(),
             new SocketNetwork(),
             node.Address,
-            TimeProvider.System,
+            SlowClock.WithoutStalls,
             Cancellation
         );
 
@@ -92,7 +82,7 @@ public sealed class StateBackupTests : IDisposable
             request = [];
         } while (!reply.Body.IsEmpty);
         int unconfirmed = counted;
-        await new TestTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{node.Address}");
+        await NewTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{node.Address}");
 
         Assert.Equal((0, 1), (unconfirmed, counted));
     }
@@ -114,13 +104,9 @@ public sealed class StateBackupTests : IDisposable
     [Fact]
     public async Task A_failed_backup_reports_the_state_machines_error_and_leaves_no_file()
     {
-        await using GraftNode node = await GraftNode.StartAsync(
-            OptionsOf("node"),
-            static () => new Blob { Bytes = null },
-            Cancellation
-        );
+        await using GraftNode node = await StartAsync(OptionsOf("node"), new Blob { Bytes = null });
 
-        TestTerminal failed = await new TestTerminal().ExpectAsync(1, "backup", BackupFile, "-c", $"{node.Address}");
+        TestTerminal failed = await NewTerminal().ExpectAsync(1, "backup", BackupFile, "-c", $"{node.Address}");
 
         Assert.Contains("This state has no snapshots", failed.Talk, StringComparison.Ordinal);
         Assert.Empty(_directory.GetFiles());
@@ -133,7 +119,7 @@ public sealed class StateBackupTests : IDisposable
 
         // File modes don't apply to root, but a lock does.
         await using var locked = new FileStream(BackupFile, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
-        TestTerminal failed = await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
+        TestTerminal failed = await NewTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
 
         Assert.Contains("can't read", failed.Talk, StringComparison.Ordinal);
     }
@@ -143,7 +129,7 @@ public sealed class StateBackupTests : IDisposable
     {
         await File.WriteAllTextAsync(BackupFile, "GRAFTBAK and no more", Cancellation);
 
-        TestTerminal failed = await new TestTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
+        TestTerminal failed = await NewTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
 
         Assert.Contains("truncated", failed.Talk, StringComparison.Ordinal);
         Assert.False(Directory.Exists(PathOf("new")));
@@ -155,9 +141,9 @@ public sealed class StateBackupTests : IDisposable
     {
         ServerOptions options = ServerOptionsOf("node");
         options.StateMachine = static () => new Blob();
-        await using GraftServer server = await GraftServer.StartAsync(options, Cancellation);
+        await using GraftServer server = await StartAsync(options);
 
-        await new TestTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{server.Address}");
+        await NewTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{server.Address}");
 
         Assert.True(StateRestore.IsBackup(BackupFile));
         Assert.True(File.Exists(Path.Join(options.DataDirectory, "last-backup")));
@@ -167,31 +153,40 @@ public sealed class StateBackupTests : IDisposable
     [Trait("Tier", "All")]
     public async Task The_sqlite_state_machine_is_restored_from_a_backup_of_its_node()
     {
-        await using (GraftServer server = await GraftServer.StartAsync(ServerOptionsOf("old"), Cancellation))
+        await using (GraftServer server = await StartAsync(ServerOptionsOf("old")))
         {
-            await new TestTerminal().ExpectAsync(
-                0,
-                "sql",
-                "CREATE TABLE t(a); INSERT INTO t VALUES (40)",
-                "-c",
-                $"{server.Address}"
-            );
+            await NewTerminal()
+                .ExpectAsync(0, "sql", "CREATE TABLE t(a); INSERT INTO t VALUES (40)", "-c", $"{server.Address}");
             await using FileStream file = File.Create(BackupFile);
             await server.Node.BackupAsync(file, cancellation: Cancellation);
         }
 
         GraftBackup.Restore(BackupFile, PathOf("new"));
-        await using GraftServer restored = await GraftServer.StartAsync(ServerOptionsOf("new"), Cancellation);
-        await new TestTerminal().ExpectAsync(0, "sql", "INSERT INTO t VALUES (4671)", "-c", $"{restored.Address}");
-        TestTerminal sum = await new TestTerminal().ExpectAsync(
-            0,
-            "sql",
-            "SELECT sum(a) FROM t",
-            "-c",
-            $"{restored.Address}"
-        );
+        await using GraftServer restored = await StartAsync(ServerOptionsOf("new"));
+        await NewTerminal().ExpectAsync(0, "sql", "INSERT INTO t VALUES (4671)", "-c", $"{restored.Address}");
+        TestTerminal sum = await NewTerminal()
+            .ExpectAsync(0, "sql", "SELECT sum(a) FROM t", "-c", $"{restored.Address}");
 
         Assert.Contains("4711", sum.Out, StringComparison.Ordinal);
+    }
+
+    // Both ends ignore stalls, because either would close a connection that has been silent for three seconds.
+    private static TestTerminal NewTerminal() => new() { Time = SlowClock.WithoutStalls };
+
+    private static Task<GraftServer> StartAsync(ServerOptions options) =>
+        GraftServer.StartAsync(options, new ServerParts { Time = SlowClock.WithoutStalls }, Cancellation);
+
+    private static Task<GraftNode> StartAsync(NodeOptions options, Blob state)
+    {
+        var seams = new NodeSeams
+        {
+            Disk = new FileDisk(options.DataDirectory!),
+            Time = SlowClock.WithoutStalls,
+            Seed = 1,
+            Network = new SocketNetwork(),
+            Guard = options.SecretFile is { } secret ? new SecretGuard(secret) : null,
+        };
+        return GraftNode.StartAsync(options, seams, _ => state, Cancellation);
     }
 
     private string PathOf(string name) => Path.Join(_directory.FullName, name);

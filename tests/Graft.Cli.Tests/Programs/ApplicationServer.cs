@@ -2,6 +2,7 @@ using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Programs;
 using Graft.Server;
+using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -64,6 +65,7 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
             {
                 Machines = group => group == ProgramNode.Pages ? node._machine : null,
                 Vitals = vitals => node.Report(vitals),
+                Time = SlowClock.WithoutStalls,
             },
             program,
             new ProgramData(program, node._machine, () => node._pages) { GroupId = ProgramNode.Pages },

@@ -37,7 +37,12 @@ await post(nodes[0], '/db/execute', ['CREATE TABLE t(id INTEGER PRIMARY KEY, fil
 const bodies = new Map();
 const posted = [];
 const receiver = createServer(async (request, response) => {
-  const body = await text(request);
+  // The leader can be killed in the middle of a request.
+  const body = await text(request).catch(() => null);
+  if (body === null) {
+    return;
+  }
+
   const message = new Webhook(secret).verify(body, request.headers);
   assert.throws(() => new Webhook(secret).verify(`${body} `, request.headers));
   const id = request.headers['webhook-id'];
