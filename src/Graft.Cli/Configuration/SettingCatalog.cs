@@ -37,7 +37,7 @@ internal static class SettingCatalog
         "timeout",
         "GRAFT_TIMEOUT",
         "--timeout",
-        "Timeout for the whole command. If unset, SQL writes and long operations get more time than the default"
+        "Timeout for each request. If unset, SQL writes and long operations get more time than the default"
     )
     {
         Default = "5s",

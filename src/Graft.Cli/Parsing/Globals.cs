@@ -65,9 +65,9 @@ internal sealed class Globals
         new("--timeout")
         {
             Description =
-                "Timeout for the whole command, such as 500ms, 5s or 1m (or GRAFT_TIMEOUT). The default is 5s, "
+                "Timeout for each request, such as 500ms, 5s or 1m (or GRAFT_TIMEOUT). The default is 5s, "
                 + "or 10s for a SQL write. If the leader is still executing a write after those 10s, graft waits "
-                + "up to 10m more",
+                + "up to 10m more. File transfers, such as a backup, can take longer than the timeout",
             HelpName = "time",
             Recursive = true,
         };

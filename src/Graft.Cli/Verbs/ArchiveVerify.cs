@@ -29,8 +29,8 @@ internal static class ArchiveVerify
                 "The command doesn't contact or change any node. The command restores a copy of",
                 "the database into the temporary directory (TMPDIR), which needs free space of",
                 "about four times the database size. The command then reads the whole copy,",
-                "compares its checksum with the last one recorded in the archived log, and",
-                "deletes the copy. The exit code is 0 only if all checks pass.",
+                "compares its checksum with the last one recorded in the archived log (if there",
+                "is one), and deletes the copy. The exit code is 0 only if all checks pass.",
             ],
         };
         input.AddTo(verb);

@@ -30,7 +30,8 @@ internal static class BackupVerb
             Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
             Remarks =
             [
-                "The backup is an ordinary SQLite database with a consistent copy of all data.",
+                "The backup is an ordinary SQLite database with a consistent copy of your schema",
+                "and data. It doesn't include the cluster's users, tokens, settings or webhooks.",
                 "The cluster keeps accepting writes during the backup. The backup file appears",
                 "under its final name only after it has been fully downloaded and verified. If",
                 "the cluster replicates a custom state machine instead of SQLite, the backup",

@@ -56,7 +56,8 @@ internal static class BenchVerb
             [
                 $"The command writes rows to the table {BenchLoad.Table}, counts the rows at the end,",
                 "and drops the table. The exit code is 8 if the table lacks a row whose write the",
-                "cluster acknowledged.",
+                "cluster acknowledged. With --workload sql:FILE, the command runs your SQL",
+                "instead, and any changes that the SQL makes remain in the database.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

@@ -261,9 +261,11 @@ internal static class ConfigVerb
                 Remarks =
                 [
                     "The command saves the cluster address, TLS and authentication flags that you",
-                    "pass. If the context already exists, its other values are unchanged. A context",
-                    "stores the paths of password and token files, but never the passwords or tokens",
-                    "themselves.",
+                    "pass. If the context already exists, its other values are unchanged, with two",
+                    "exceptions. Passing --user, --token-file or --secret-file removes the other two",
+                    "of those values, and passing --cert without --key removes the saved key. A",
+                    "context stores the paths of password and token files, but never the passwords or",
+                    "tokens themselves.",
                 ],
             },
             async (run, _) =>

@@ -29,8 +29,8 @@ internal static class DashboardVerb
                 Remarks =
                 [
                     "Every node serves the same console. If the cluster requires authentication, the",
-                    "URL logs you in as your user. Such a URL works only once, and expires after five",
-                    "minutes.",
+                    "URL logs you in as your user. Such a URL works only once on each node, and",
+                    "expires after five minutes.",
                     "graft console is an alias of this command.",
                 ],
             },

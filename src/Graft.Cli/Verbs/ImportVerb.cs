@@ -123,8 +123,9 @@ internal static class ImportVerb
                 "numbers such as 1.9 and 1.10 are stored as text. The command prints a note that",
                 "explains each such choice of type. If a file can't be imported without altering",
                 "its data, the command rejects the file before it sends any rows.",
-                "Rows are committed in batches of half a megabyte. If the import stops early,",
-                "graft import prints a command that you can run to resume it.",
+                "Rows are committed in batches of up to 2,000 rows or half a megabyte. If the",
+                "import stops early, graft import prints a command that you can run to resume it,",
+                "unless the outcome of the last batch is unknown.",
             ],
         };
         return verbs.Calling(verb, RunAsync);

@@ -50,7 +50,8 @@ internal static class InitVerb
             [
                 "A node started in this directory reads the generated graft.yml. To set up",
                 $"another machine, first copy {SecretName}, {AuthorityName} and {AuthorityKeyName} into its directory.",
-                "The command reuses those files, and generates only a new node certificate.",
+                "Then run graft init --secret --cert HOST there. The command reuses the copied",
+                "files, and generates graft.yml and a new node certificate and key.",
             ],
         };
         return verbs.With(verb, async (run, _) =>

@@ -36,7 +36,7 @@ internal static class QueryVerb
         };
         var limit = new Option<int?>("--limit")
         {
-            Description = "Maximum number of rows to print (default 100000)",
+            Description = "Maximum number of rows (default 100000). A query that returns more rows fails",
             HelpName = "rows",
         };
         var explain = new Option<bool>("--explain")

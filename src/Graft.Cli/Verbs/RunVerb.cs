@@ -85,7 +85,7 @@ internal static class RunVerb
     {
         Description =
             "Check the application's health with an HTTP request for this path every 2 seconds. After 5 failed checks "
-            + "in a row, the application moves to another machine",
+            + "in a row, the application normally moves to another machine",
         HelpName = "path",
     };
 

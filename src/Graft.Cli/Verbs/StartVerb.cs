@@ -36,7 +36,7 @@ internal static class StartVerb
     };
     private static readonly Option<bool> Bootstrap = new("--bootstrap")
     {
-        Description = "Create a new cluster. Same as -c with the node's own address",
+        Description = "Create a new cluster. Same as -c with the node's listen address",
     };
     private static readonly Option<bool> NoBootstrap = new("--no-bootstrap")
     {
@@ -124,7 +124,8 @@ internal static class StartVerb
     private static readonly Option<string?> Delay = new("--stop-delay")
     {
         Description =
-            "How long to keep serving during shutdown, so that load balancers can drain the node (default 0s)",
+            "How long to keep serving during shutdown, so that load balancers can drain the node (default 0s, "
+            + "at most 15s)",
         HelpName = "time",
     };
 
@@ -226,8 +227,8 @@ internal static class StartVerb
             ],
             Remarks =
             [
-                "To create a cluster, start the first node and pass its own address to -c. To add",
-                "a node, start it and pass the address of a running node to -c. To restart a",
+                "To create a cluster, start the first node and pass its listen address to -c. To",
+                "add a node, start it and pass the address of a running node to -c. To restart a",
                 "node, repeat the command that you first started it with. A node runs until it",
                 "receives Ctrl+C or SIGTERM, and remains a member of the cluster while stopped.",
                 "To remove a node from the cluster, use graft stop.",

@@ -17,7 +17,7 @@ internal static class SupportBundleVerb
         };
         var data = new Option<string[]>("--data")
         {
-            Description = "Include a data directory's file list, node identity and log summary; may be repeated",
+            Description = "Include a data directory's node identity and log summary; may be repeated",
             HelpName = "dir",
         };
         var dryRun = new Option<bool>("--dry-run")

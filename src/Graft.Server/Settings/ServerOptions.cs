@@ -169,9 +169,10 @@ public sealed class ServerOptions
     /// <summary>
     /// The total memory for all request bodies, in bytes. Must be at least <see cref="RequestBytesMax"/>. When this
     /// memory budget is used up, the server rejects further requests as busy. Large responses have a separate budget of
-    /// the same size. Each user may use up to three quarters of each budget, or enough memory for one body of the
-    /// maximum size if that is more. Without authentication, this share applies to each client address. If you don't
-    /// set this option, it is an eighth of <see cref="MemoryBytes"/>, but at least 96 MiB and at most 256 MiB.
+    /// the same size. Each user may use up to three quarters of each budget. A user's share of the request budget is
+    /// always enough for one body of the maximum size. Without authentication, the shares apply to each client address.
+    /// If you don't set this option, it is an eighth of <see cref="MemoryBytes"/>, but at least 96 MiB and at most 256
+    /// MiB.
     /// </summary>
     public long RequestsBytesMax
     {
@@ -194,8 +195,9 @@ public sealed class ServerOptions
     }
 
     /// <summary>
-    /// How long a request waits when too few voters are reachable to elect a leader. Must not be negative. The request
-    /// then fails with status 503 and a message that names the missing voters.
+    /// How long a request waits when too few voters are reachable to elect a leader. The time counts from when the node
+    /// lost its leader. After that time, waiting and new requests fail with status 503 and a message that names the
+    /// missing voters. Must not be negative.
     /// </summary>
     /// <remarks>Two seconds are enough for a node to restart.</remarks>
     public TimeSpan OutagePatience
@@ -219,8 +221,8 @@ public sealed class ServerOptions
     public bool CollectsGarbage { get; set; }
 
     /// <summary>
-    /// The maximum number of writes in the write queue. Must be positive. When the queue is full, clients wait for
-    /// space.
+    /// The maximum number of writes in the write queue, which holds HTTP writes that have the <c>queue</c> parameter.
+    /// Must be positive. When the queue is full, clients wait for space.
     /// </summary>
     public int QueueRequestsMax { get; set; } = 1024;
 
@@ -230,7 +232,10 @@ public sealed class ServerOptions
     /// </summary>
     public TimeSpan StopDelay { get; set; }
 
-    /// <summary>How long shutdown waits for requests in progress and for queued writes. Must not be negative.</summary>
+    /// <summary>
+    /// How long shutdown waits for requests in progress. Shutdown then waits up to the same time again for queued
+    /// writes. Must not be negative.
+    /// </summary>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>

@@ -204,9 +204,10 @@ public sealed class NodeOptions
     public TimeSpan DefaultTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or sets how long a call waits when too few voters are reachable to elect a leader. The call is then
-    /// rejected with a message that lists the missing voters. By default, a call waits until its own timeout expires,
-    /// so it can still succeed if enough voters return in time. Must not be negative.
+    /// Gets or sets how long a call waits when too few voters are reachable to elect a leader. The time counts from
+    /// when the node lost its leader. After that time, waiting and new calls are rejected with a message that lists the
+    /// missing voters. By default, a call waits until its own timeout expires, so it can still succeed if enough voters
+    /// return in time. Must not be negative.
     /// </summary>
     public TimeSpan OutagePatience { get; set; } = TimeSpan.MaxValue;
 
