@@ -113,6 +113,30 @@ public sealed class ImportNumberTests : IDisposable
     public void Other_columns_show_the_decimal_separator(string text, string stored) =>
         Assert.Equal(stored, Import(text).Stored);
 
+    [Theory]
+    [InlineData("""{"a":12345678901234567891}""", "INTEGER", "line 1: 12345678901234567891 would be rounded")]
+    [InlineData("""{"a":"0.12345678901234567891"}""", "NUMERIC", "line 1: 0.12345678901234567891 would be rounded")]
+    [InlineData("""[{"a":-9007199254740993}]""", "REAL", "-9007199254740993 would be rounded")]
+    [InlineData("""{"a":9007199254740993}""", "INTEGER", null)]
+    [InlineData("""{"a":12345678901234567891}""", "TEXT", null)]
+    [InlineData("""{"a":"12345678901234567891"}""", "ANY", null)]
+    [InlineData("""{"a":"12,345,678,901,234,567,891"}""", "INTEGER", null)]
+    public void An_existing_column_rounds_a_JSON_value_only_with_the_flag(string text, string type, string? message)
+    {
+        File.WriteAllText(_path, text);
+
+        Assert.Equal(message, Validate(allowsRounding: false)?.Split(" in column")[0]);
+        Assert.Null(Validate(allowsRounding: true));
+
+        string? Validate(bool allowsRounding)
+        {
+            using var source = TextSource.Open(_path);
+            var file = RowFile.Read(source, ImportFormat.JsonLines, new() { AllowsRounding = allowsRounding });
+            Exception? error = Record.Exception(() => ImportTarget.Of(file, "t", [new("a", type)], []));
+            return error is null ? null : Assert.IsType<FailureException>(error).Failure.Message;
+        }
+    }
+
     [Fact]
     public void A_marker_among_JSON_numbers_is_null()
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -8,6 +9,10 @@ namespace Graft.Cli;
 /// </summary>
 internal sealed class ColumnGuess
 {
+    // A REAL holds every integer up to this size exactly.
+    private const long ExactMax = 1L << 53;
+
+    private readonly NumberStats _typed = new(hasDecimalComma: false);
     private readonly NumberStats _withPoint = new(hasDecimalComma: false);
     private readonly NumberStats _withComma = new(hasDecimalComma: true);
     private bool _usesComma;
@@ -35,6 +40,9 @@ internal sealed class ColumnGuess
 
     /// <summary>The column's numbers, read with the decimal separator that was chosen.</summary>
     internal NumberStats Stats => _usesComma ? _withComma : _withPoint;
+
+    /// <summary>The numbers that a numeric column may round. In JSON, these are strings and large integers.</summary>
+    internal NumberStats Roundable => IsTyped ? _typed : Stats;
 
     internal NotationStats Notations { get; } = new();
 
@@ -134,12 +142,18 @@ internal sealed class ColumnGuess
         _hasTypedReal |= value.Kind == SqlValueKind.Real;
         _hasTypedBlob |= value.Kind == SqlValueKind.Blob;
         IsTyped = true;
+        if (value.Kind == SqlValueKind.Integer && value.Integer is > ExactMax or < -ExactMax)
+        {
+            AddRoundable(new FileCell(value.Integer.ToString(CultureInfo.InvariantCulture), line));
+        }
+
         if (value.Kind != SqlValueKind.Text)
         {
             return;
         }
 
         var cell = new FileCell(value.Text, line);
+        AddRoundable(cell);
         Notations.Add(cell);
         if (!TryAddMarker(cell))
         {
@@ -175,6 +189,15 @@ internal sealed class ColumnGuess
             _usesComma = known ?? (hasSemicolons && hasComma);
             IsAmbiguous = specified is null && (hasComma || hasSemicolons);
             NeedsDecimalFlag = known is null && hasComma && !hasSemicolons;
+        }
+    }
+
+    // SQLite converts text only if it is a well-formed literal (https://sqlite.org/datatype3.html#type_affinity).
+    private void AddRoundable(FileCell cell)
+    {
+        if (double.TryParse(cell.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out _))
+        {
+            _typed.Add(cell, WrittenNumber.Parse(cell.Text, hasDecimalComma: false));
         }
     }
 

@@ -50,10 +50,13 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
 
     private FileCell? Ambiguous => guess.IsAmbiguous ? _stats.Thousands ?? _stats.Separated : null;
 
+    // In a STRICT table, an ANY column converts nothing (https://sqlite.org/stricttables.html).
+    private bool KeepsJsonValues => guess.IsTyped && column.Type.Equals("ANY", StringComparison.OrdinalIgnoreCase);
+
     private FileCell? Rounded =>
-        !column.IsNumeric || (_takesBlobs && guess.Notations.IsEscapedBytea) ? null
-        : column.IsReal ? _stats.RoundedAsReal
-        : _stats.Rounded;
+        !column.IsNumeric || KeepsJsonValues || (_takesBlobs && guess.Notations.IsEscapedBytea) ? null
+        : column.IsReal ? guess.Roundable.RoundedAsReal
+        : guess.Roundable.Rounded;
 
     /// <summary>Converts a value from the file.</summary>
     internal SqlValue Convert(SqlValue value)
@@ -103,13 +106,13 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         // A user who asks for REAL expects long fractions to be rounded, but not IDs.
         FileCell? refused =
             !isSpecified || Rounded is null ? Rounded
-            : column.IsReal ? _stats.LongInteger
-            : _stats.OversizedInteger;
+            : column.IsReal ? guess.Roundable.LongInteger
+            : guess.Roundable.OversizedInteger;
         if (refused is { } rounded && !guess.AllowsRounding)
         {
             throw Refused(
-                $"line {Words.Number(rounded.Line)}: {rounded.Text} would be rounded in column {column.Name}, which is "
-                    + column.Type,
+                (rounded.Line > 0 ? $"line {Words.Number(rounded.Line)}: " : "")
+                    + $"{rounded.Text} would be rounded in column {column.Name}, which is {column.Type}",
                 "use a TEXT column to keep all digits, or --round to accept the rounding"
             );
         }

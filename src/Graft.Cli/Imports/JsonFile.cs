@@ -219,7 +219,7 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
             return column;
         }
 
-        AddColumn(name, new ColumnGuess());
+        AddColumn(name, new ColumnGuess { AllowsRounding = options.AllowsRounding });
         return Columns.Count - 1;
     }
 
