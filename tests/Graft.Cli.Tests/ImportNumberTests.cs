@@ -114,26 +114,28 @@ public sealed class ImportNumberTests : IDisposable
         Assert.Equal(stored, Import(text).Stored);
 
     [Theory]
-    [InlineData("""{"a":12345678901234567891}""", "INTEGER", "line 1: 12345678901234567891 would be rounded")]
-    [InlineData("""{"a":"0.12345678901234567891"}""", "NUMERIC", "line 1: 0.12345678901234567891 would be rounded")]
-    [InlineData("""[{"a":-9007199254740993}]""", "REAL", "-9007199254740993 would be rounded")]
-    [InlineData("""{"a":9007199254740993}""", "INTEGER", null)]
-    [InlineData("""{"a":12345678901234567891}""", "TEXT", null)]
-    [InlineData("""{"a":"12345678901234567891"}""", "ANY", null)]
-    [InlineData("""{"a":"12,345,678,901,234,567,891"}""", "INTEGER", null)]
-    public void An_existing_column_rounds_a_JSON_value_only_with_the_flag(string text, string type, string? message)
+    [InlineData("""{"a":12345678901234567891}""", "INTEGER", "line 1: 12345678901234567891 would be rounded", true)]
+    [InlineData("""[{"a":-9007199254740993}]""", "REAL", "-9007199254740993 would be rounded", true)]
+    [InlineData("""{"a":19.989999999999998436}""", "REAL", null, true)]
+    [InlineData("""{"a":"12345678901234567891"}""", "ANY", null, true)]
+    [InlineData("""{"a":9007199254740993}""", "INTEGER", null, false)]
+    [InlineData("""{"a":12345678901234567891}""", "TEXT", null, false)]
+    [InlineData("""{"a":"12,345,678,901,234,567,891"}""", "INTEGER", null, false)]
+    public void An_existing_column_never_rounds_JSON_silently(string text, string type, string? error, bool hasNote)
     {
         File.WriteAllText(_path, text);
 
-        Assert.Equal(message, Validate(allowsRounding: false)?.Split(" in column")[0]);
-        Assert.Null(Validate(allowsRounding: true));
+        var refusal = (FailureException?)Record.Exception(() => Plan(allowsRounding: false));
+        string notes = string.Join('\n', Plan(allowsRounding: refusal is not null).Notes);
 
-        string? Validate(bool allowsRounding)
+        Assert.Equal(error, refusal?.Failure.Message.Split(" in column")[0]);
+        Assert.Equal(hasNote, notes.Contains("is rounded", StringComparison.Ordinal));
+
+        ImportTarget Plan(bool allowsRounding)
         {
             using var source = TextSource.Open(_path);
             var file = RowFile.Read(source, ImportFormat.JsonLines, new() { AllowsRounding = allowsRounding });
-            Exception? error = Record.Exception(() => ImportTarget.Of(file, "t", [new("a", type)], []));
-            return error is null ? null : Assert.IsType<FailureException>(error).Failure.Message;
+            return ImportTarget.Of(file, "t", [new("a", type)], []);
         }
     }
 

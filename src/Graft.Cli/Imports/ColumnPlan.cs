@@ -51,10 +51,10 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
     private FileCell? Ambiguous => guess.IsAmbiguous ? _stats.Thousands ?? _stats.Separated : null;
 
     // In a STRICT table, an ANY column converts nothing (https://sqlite.org/stricttables.html).
-    private bool KeepsJsonValues => guess.IsTyped && column.Type.Equals("ANY", StringComparison.OrdinalIgnoreCase);
+    private bool MayKeepJsonValues => guess.IsTyped && column.Type.Equals("ANY", StringComparison.OrdinalIgnoreCase);
 
     private FileCell? Rounded =>
-        !column.IsNumeric || KeepsJsonValues || (_takesBlobs && guess.Notations.IsEscapedBytea) ? null
+        !column.IsNumeric || (_takesBlobs && guess.Notations.IsEscapedBytea) ? null
         : column.IsReal ? guess.Roundable.RoundedAsReal
         : guess.Roundable.Rounded;
 
@@ -103,9 +103,11 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
             return;
         }
 
-        // A user who asks for REAL expects long fractions to be rounded, but not IDs.
+        // A user who asks for REAL expects long fractions to be rounded, but not IDs. In JSON, a long fraction is
+        // usually a REAL with inexact extra digits: sqlite3 -json prints 19.99 as 19.989999999999998436.
         FileCell? refused =
-            !isSpecified || Rounded is null ? Rounded
+            Rounded is null || MayKeepJsonValues ? null
+            : !isSpecified && !guess.IsTyped ? Rounded
             : column.IsReal ? guess.Roundable.LongInteger
             : guess.Roundable.OversizedInteger;
         if (refused is { } rounded && !guess.AllowsRounding)
@@ -144,7 +146,10 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
 
         if (column.IsBlob || _takesBooleans || (!isNew && (guess.IsTyped || column.Type.Length == 0)))
         {
-            yield return ExplainNotation();
+            yield return ExplainRounding();
+            yield return Rounded is { } first && first == (guess.Marker ?? guess.Notations.First)
+                ? null
+                : ExplainNotation();
             yield break;
         }
 
@@ -168,9 +173,9 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                 + NullAdvice(other);
         }
 
-        if (Rounded is { } rounded)
+        if (ExplainRounding() is { } rounding)
         {
-            yield return $"{name} is {column.Type}, so {rounded} is rounded to about 16 digits";
+            yield return rounding;
         }
         else if (_takesNumbers && Ambiguous is { } cell)
         {
@@ -192,6 +197,12 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                 );
         }
     }
+
+    private string? ExplainRounding() =>
+        Rounded is { } rounded
+            ? $"{column.Name} is {column.Type}, so {rounded} is rounded to about 16 digits"
+                + (MayKeepJsonValues ? " unless the table is STRICT" : "")
+            : null;
 
     private string? ExplainNotation()
     {
