@@ -275,8 +275,10 @@ internal sealed class FileApi(
         bool isPacked = FileTypeSniffer.IsGzip(head);
         if (isPacked)
         {
+            // Kestrel disposes the new body after it has closed the original one. Closing that again would throw, and
+            // on .NET 10.0.0 the exception ends the process.
             exchange.Request.Body = FileTypeSniffer.Open(
-                exchange.Request.BodyReader.AsStream(),
+                exchange.Request.BodyReader.AsStream(leaveOpen: true),
                 cluster.Options.LoadBytesMax
             );
             head = await PeekAsync(exchange);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Net.Sockets;
+using System.Runtime.ExceptionServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -626,6 +627,37 @@ public sealed class SqliteServerTests : IAsyncLifetime
                 await Client.SendBytesAsync("/db/load", packed[..^missing]),
                 StringComparison.Ordinal
             );
+        }
+    }
+
+    [Fact]
+    public async Task A_gzipped_upload_is_cleaned_up_without_an_exception()
+    {
+        Exception? thrown = null;
+        AppDomain.CurrentDomain.FirstChanceException += Observe;
+        try
+        {
+            await Client.SendBytesAsync("/db/load", Pack("CREATE TABLE t(a)"u8.ToArray()));
+
+            // The connection serves its next request only after the cleanup.
+            await Client.GetAsync("/db/query?q=SELECT+a+FROM+t");
+        }
+        finally
+        {
+            AppDomain.CurrentDomain.FirstChanceException -= Observe;
+        }
+
+        Assert.Null(thrown);
+
+        void Observe(object? sender, FirstChanceExceptionEventArgs thrownArgs)
+        {
+            if (
+                thrownArgs.Exception is ObjectDisposedException
+                && Environment.StackTrace.Contains("UnpackedFile.PackedBytes.Dispose", StringComparison.Ordinal)
+            )
+            {
+                thrown = thrownArgs.Exception;
+            }
         }
     }
 
