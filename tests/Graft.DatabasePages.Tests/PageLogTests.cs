@@ -265,7 +265,7 @@ public sealed class PageLogTests
     {
         byte[] page = Transaction.DrawPage(new SeededRandom(1));
         byte[] part = Transaction.Encode(PageCommandKind.Part, 1, Name, 1, 0, 2, [(2, page)]);
-        IDiskStateMachine machine = new PageStateMachine(new PageOptions { Directory = "/" }, TimeProvider.System);
+        var machine = new PageStateMachine(new PageOptions { Directory = "/" }, TimeProvider.System);
 
         Assert.True(machine.HasRoomFor(part, isDiskFull: false));
         Assert.False(machine.HasRoomFor(part, isDiskFull: true));

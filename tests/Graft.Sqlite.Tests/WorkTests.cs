@@ -1,4 +1,6 @@
 #pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
+using System.Diagnostics;
+using System.Reflection;
 using Graft.Tests;
 
 namespace Graft.Sqlite.Tests;
@@ -20,26 +22,30 @@ public sealed class WorkTests
     // requests allocate a quarter less (measured with DOTNET_TieredCompilation=0).
     private const double OptimizedBytesRatio = 0.75;
 
+    // In a Debug build, every call of an async method allocates its state machine.
+    private static readonly bool IsDebug =
+        typeof(SqliteDatabase).Assembly.GetCustomAttribute<DebuggableAttribute>() is { IsJITOptimizerDisabled: true };
+
     private static readonly SqlRequest Insert = TestDatabase.Request("INSERT INTO t(n) VALUES (1)");
     private static readonly SqlRequest Read = TestDatabase.Request("SELECT n FROM t WHERE id = 1");
     private static readonly SqlRequest Update = TestDatabase.Request("UPDATE t SET n = n + 1 WHERE id = 1");
 
     [Fact]
     public void An_insert_takes_as_much_work_as_before() =>
-        Expect(new Work(Pieces: 35, Flushes: 3, Bytes: 17_600), static async database =>
+        Expect(new Work(Pieces: 35, Flushes: 3, Bytes: IsDebug ? 26_000 : 17_600), static async database =>
             await database.ExecuteAsync(Insert)
         );
 
     [Fact]
     public void A_linearizable_read_takes_as_much_work_as_before() =>
-        Expect(new Work(Pieces: 22, Flushes: 0, Bytes: 8_900), static async database =>
+        Expect(new Work(Pieces: 22, Flushes: 0, Bytes: IsDebug ? 12_200 : 8_900), static async database =>
             await database.QueryAsync(new SqlQuery(Read.Statements))
         );
 
     [Fact]
     [Trait("Tier", "All")]
     public void An_open_transaction_takes_as_much_work_as_before() =>
-        Expect(new Work(Pieces: 58, Flushes: 3, Bytes: 44_800), static async database =>
+        Expect(new Work(Pieces: 58, Flushes: 3, Bytes: IsDebug ? 55_000 : 44_800), static async database =>
         {
             await using SqlTransaction transaction = await database.BeginAsync();
             await transaction.ExecuteAsync(Read);
