@@ -14,6 +14,7 @@ internal sealed class MetadataSender(
 )
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ListingInterval = TimeSpan.FromHours(1);
 
     // The current key alone must be enough to restore the latest state.
     private readonly MetadataObjects _objects = new(
@@ -23,6 +24,7 @@ internal sealed class MetadataSender(
     );
 
     private volatile Verified? _verified;
+    private volatile Listing? _listing;
 
     /// <summary>Calls <see cref="SendAsync"/> if the metadata has changed or a check is due.</summary>
     internal Task PollAsync(CancellationToken cancellation) =>
@@ -61,12 +63,35 @@ internal sealed class MetadataSender(
             await _objects.ReadAsync(name, cancellation);
         }
 
-        if (names is [var oldest, var successor, ..] && now - successor.Time - TimeSpan.FromDays(1) > retention)
+        if (
+            names is [var oldest, var successor, ..]
+            && now - successor.Time - TimeSpan.FromDays(1) > retention
+            && successor.Time < await FindOldestBaseAsync(cancellation)
+        )
         {
             await archive.DeleteAsync($"{oldest}", cancellation);
         }
 
         _verified = new Verified(metadata, time.GetTimestamp());
+    }
+
+    // Metadata must outlive the restore points that use it. Those expire by Retention's rules, which tolerate a wrong
+    // clock. An outdated listing only delays a deletion.
+    private async Task<DateTimeOffset> FindOldestBaseAsync(CancellationToken cancellation)
+    {
+        if (_listing is { } recent && time.GetElapsedTime(recent.At) < ListingInterval)
+        {
+            return recent.OldestBase;
+        }
+
+        DateTimeOffset oldest = (await archive.Store.ListAllAsync(ObjectName.OfCluster(archive.Cluster), cancellation))
+            .Select(static each => ObjectName.Parse(each.Name))
+            .OfType<BasePartName>()
+            .Select(static part => part.Base.Time)
+            .Append(time.GetUtcNow())
+            .Min();
+        _listing = new Listing(oldest, time.GetTimestamp());
+        return oldest;
     }
 
     private async Task<bool> ContainsAsync(MetadataName name, byte[] content, CancellationToken cancellation)
@@ -80,6 +105,8 @@ internal sealed class MetadataSender(
             return false;
         }
     }
+
+    private sealed record Listing(DateTimeOffset OldestBase, long At);
 
     private sealed record Verified(ClusterMetadata Metadata, long At);
 }

@@ -32,6 +32,27 @@ public sealed class MetadataSenderTests : IDisposable
     }
 
     [Fact]
+    public async Task After_a_clock_jump_a_copy_is_kept_until_its_restore_points_expire()
+    {
+        var name = new BaseName(Sample.Cluster, Sample.Group, Sample.Epoch, EntryId.Of(1, 1), Sample.Noon, 1);
+        string part = $"{new BasePartName(name, 0, 1)}";
+        _store.Objects[part] = [0];
+        MetadataSender sender = CreateSender(ArchiveKeys.None);
+        await sender.PollAsync(Sample.Token);
+        (_metadata, _index, _clock.Now) = (WithUser("bob"), 6, Sample.Noon.AddSeconds(1));
+        await sender.PollAsync(Sample.Token);
+
+        _clock.Now += TimeSpan.FromDays(400);
+        await sender.PollAsync(Sample.Token);
+        Assert.Equal("ann", await ReadUserAsync(ArchiveKeys.None, Sample.Noon));
+
+        _store.Objects.Remove(part);
+        _clock.Now += TimeSpan.FromHours(1);
+        await sender.PollAsync(Sample.Token);
+        Assert.Single(_store.Objects);
+    }
+
+    [Fact]
     public async Task A_corrupt_copy_fails_a_restore_until_it_is_replaced()
     {
         MetadataSender sender = CreateSender(ArchiveKeys.None);
