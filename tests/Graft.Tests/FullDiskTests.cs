@@ -27,6 +27,39 @@ public sealed class FullDiskTests
         );
 
     [Fact]
+    [Trait("Tier", "All")]
+    public void A_bootstrap_does_not_wait_for_a_full_disk()
+    {
+        List<Exception?> failures = [];
+        for (long capacity = 0; capacity <= 1 << 20; capacity += 8 << 10)
+        {
+            MemoryCluster.Play(async cluster =>
+            {
+                var disk = new SimulatedDisk(new SeededRandom(1)) { QuotaBytes = capacity };
+                cluster.Configure = static (_, options) =>
+                    (options.SegmentBytes, options.CommandBytesMax) = (128 << 10, 30_000);
+                cluster.ChangeSeams = (_, seams) =>
+                    seams with
+                    {
+                        Disk = disk,
+                        MeasureDisk = () => new DiskCapacity(capacity - disk.UsedBytes, capacity),
+                    };
+                long start = cluster.World.Time.GetTimestamp();
+
+                Task starting = cluster.StartAsync("a");
+                await Task.WhenAny(starting);
+
+                failures.Add(starting.Exception);
+                TimeSpan elapsed = cluster.World.Time.GetElapsedTime(start);
+                Assert.True(elapsed.TotalSeconds < 10, $"{capacity} bytes: {elapsed}, {starting.Exception?.Message}");
+            });
+        }
+
+        Assert.NotNull(failures[0]);
+        Assert.Null(failures[^1]);
+    }
+
+    [Fact]
     public void An_in_memory_state_machine_keeps_writing_on_a_disk_smaller_than_its_snapshot_interval() =>
         MemoryCluster.Play(async cluster =>
         {

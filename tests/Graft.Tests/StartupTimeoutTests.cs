@@ -34,6 +34,26 @@ public sealed class StartupTimeoutTests
             Assert.Equal(3, world.Machines["a"].Applied.Count);
         });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void A_cluster_bootstraps_although_one_flush_takes_a_minute(int slowFlush) =>
+        MemoryCluster.Play(async world =>
+        {
+            int flushes = 0;
+            world.FlushTime = _ => ++flushes == slowFlush ? TimeSpan.FromMinutes(1) : TimeSpan.FromMilliseconds(1);
+            world.Others = static (_, _) => new TestMachine();
+            world.Configure = static (_, options) => options.Groups.Add(new GroupId(2));
+
+            GraftNode node = await world.StartAsync("a");
+
+            Assert.True(flushes >= slowFlush, $"The start needed only {flushes} flushes.");
+            await MemoryCluster.WriteAsync(node, "bootstrapped", Soon);
+            Assert.Single(world.Machines["a"].Applied);
+        });
+
     [Fact]
     public void A_restarted_voter_that_is_not_alone_waits_for_the_election_timeout() =>
         MemoryCluster.Play(async world =>

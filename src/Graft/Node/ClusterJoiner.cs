@@ -46,7 +46,10 @@ internal sealed class ClusterJoiner(
         GroupId[] configured = [.. options.Groups.Prepend(GraftNode.DefaultGroup).Distinct()];
         if (own is not null && _isBootstrapping)
         {
-            TimeSpan timeout = options.DefaultTimeout > WriteTimeoutMin ? options.DefaultTimeout : WriteTimeoutMin;
+            // These writes wait only for the local disk, and a full disk rejects them at once.
+            TimeSpan timeout = WaitTime.Clamp(
+                new[] { WriteTimeoutMin, options.DefaultTimeout, options.JoinTimeout }.Max()
+            );
             await addresses.AnnounceAsync(own, timeout, cancellation);
             await ContextTasks.WhenAllAsync(
                 configured

@@ -214,7 +214,8 @@ public sealed class NodeOptions
     /// <summary>
     /// Gets or sets how long joining a group may take before the start fails. The timeout applies both to waiting for a
     /// member to respond and to catching up on all data. Must be positive. A node that was added before the timeout
-    /// remains a member and can be removed.
+    /// remains a member and can be removed. A node that bootstraps a cluster also waits this long, up to a day, for a
+    /// stalled disk.
     /// </summary>
     public TimeSpan JoinTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
