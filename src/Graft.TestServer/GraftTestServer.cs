@@ -97,7 +97,7 @@ public sealed class GraftTestServer : IAsyncDisposable
                 },
             };
             options.Configure?.Invoke(serverOptions);
-            server = await GraftServer.StartAsync(serverOptions, cancellation);
+            server = await options.StartServer(serverOptions, cancellation);
             await FillAsync(server.Database, options, folder, cancellation);
             return new GraftTestServer(server, folder);
         }

@@ -23,4 +23,8 @@ public sealed class GraftTestServerOptions
     /// Called once with the server's options, to configure other settings such as authentication or logging.
     /// </summary>
     public Action<ServerOptions>? Configure { get; set; }
+
+    /// <summary>Starts the server. Graft's own tests replace it to supply a clock.</summary>
+    internal Func<ServerOptions, CancellationToken, Task<GraftServer>> StartServer { get; init; } =
+        GraftServer.StartAsync;
 }

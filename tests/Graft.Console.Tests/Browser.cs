@@ -15,6 +15,18 @@ public sealed class Browser : IAsyncLifetime
     private static readonly float Patience = (float)HangLimit.Duration.TotalMilliseconds;
     private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome", "chrome", "chrome.exe"];
 
+    // Raises the console's request timeouts, in the browser and on the server, to the hang limit. Timers of less than
+    // ten seconds are unchanged. They only delay or repeat work, such as opening the event stream.
+    private static readonly string WithoutRequestTimeouts = $$"""
+        {
+          const { setTimeout, fetch } = window;
+          const limit = parseInt('{{HangLimit.Argument}}') * 1000;
+          window.setTimeout = (act, delay, ...rest) => setTimeout(act, delay >= 10000 ? limit : delay, ...rest);
+          window.fetch = (url, options) =>
+            fetch(String(url).replace(/(?<=[?&](db_)?timeout=)\d+s(?=&|$)/g, '{{HangLimit.Argument}}'), options);
+        }
+        """;
+
     private IPlaywright? _driver;
     private IBrowser? _browser;
 
@@ -45,6 +57,7 @@ public sealed class Browser : IAsyncLifetime
             }
         );
         context.SetDefaultTimeout(Patience);
+        await context.AddInitScriptAsync(WithoutRequestTimeouts);
         return await BrowserSession.BeginAsync(context, new Uri(address, "ui/"));
     }
 

@@ -42,6 +42,7 @@ internal sealed class Cluster : IAsyncDisposable
             Disk = new MemoryDisk(),
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = _nodes.Count == 0,
+            DefaultTimeout = HangLimit.Duration,
             DrainTimeout = TimeSpan.FromSeconds(1),
             ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
         };

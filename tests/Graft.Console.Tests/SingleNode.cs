@@ -4,7 +4,7 @@ using Graft.TestServer;
 
 namespace Graft.Pages.Tests;
 
-/// <summary>Starts servers whose default request timeout is the <see cref="HangLimit"/>.</summary>
+/// <summary>Starts servers whose requests don't time out on a busy machine.</summary>
 internal static class SingleNode
 {
     internal static Task<GraftTestServer> StartAsync(string sql = "", Action<ServerOptions>? configure = null) =>
@@ -12,6 +12,8 @@ internal static class SingleNode
             new()
             {
                 Sql = sql,
+                StartServer = static (options, cancellation) =>
+                    GraftServer.StartAsync(options, new ServerParts { Time = SlowClock.WithoutStalls }, cancellation),
                 Configure = options =>
                 {
                     options.DefaultTimeout = HangLimit.Duration;
