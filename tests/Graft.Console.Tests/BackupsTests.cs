@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 
 namespace Graft.Pages.Tests;
 
-/// <summary>Tests the continuous backup panels of the Backups page.</summary>
+/// <summary>Tests the Backups page.</summary>
 public sealed partial class BackupsTests(Browser browser) : IDisposable
 {
     private readonly DirectoryInfo _archive = Directory.CreateTempSubdirectory("graft-console-");
@@ -44,6 +44,25 @@ public sealed partial class BackupsTests(Browser browser) : IDisposable
             cancellation: cancellation
         );
         Assert.Equal(0, ((SqlRows)read.Answer.Results[0]).Count);
+    }
+
+    [Fact]
+    public async Task A_restore_needs_confirmation_on_an_empty_node_that_may_be_behind()
+    {
+        await using GraftTestServer node = await SingleNode.StartAsync();
+        await using BrowserSession visit = await browser.OpenAsync(new($"http://{node.Server.Address}"));
+        visit.Expects = static error => error.Contains("status of 503", StringComparison.Ordinal);
+        await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
+        await visit.GoAsync("#/backups", "Backups");
+        await visit.Page.RouteAsync("**/db/query?*level=linearizable*", static route =>
+            route.FulfillAsync(new() { Status = 503 })
+        );
+        string file = Path.Join(_archive.FullName, "shop.db");
+        DatabaseFile.Make(file, new StringReader(Shop.Sql));
+
+        await visit.Page.GetByLabel("File to restore").SetInputFilesAsync(file);
+
+        await Assertions.Expect(visit.Button("Replace all data")).ToBeDisabledAsync();
     }
 
     [GeneratedRegex(@"\d:\d\d.* to .*\d:\d\d", RegexOptions.None, matchTimeoutMilliseconds: 1000)]

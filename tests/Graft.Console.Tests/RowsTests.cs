@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Graft.TestServer;
 using Microsoft.Playwright;
 
@@ -64,6 +65,57 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Assertions.Expect(Cell(visit, "Ann Lindquist")).ToBeVisibleAsync();
         await visit.GoAsync("#/schema/bill", "bill");
         await Assertions.Expect(Cell(visit, "9007199254740993")).ToBeVisibleAsync();
+    }
+
+    [Fact]
+    public async Task Dependent_rows_are_counted_in_a_table_that_the_page_has_not_loaded()
+    {
+        await using BrowserSession visit = await OpenAsync("guest");
+        await Cell(visit, "Ann Lindquist").ClickAsync();
+        await _server!.Server.Database.ExecuteAsync(
+            new SqlRequest([
+                new SqlStatement("CREATE TABLE pet (guest REFERENCES guest ON DELETE CASCADE)"),
+                new SqlStatement("INSERT INTO pet VALUES (1)"),
+            ]),
+            cancellation: TestContext.Current.CancellationToken
+        );
+
+        await visit.Button("Delete row").ClickAsync();
+
+        await Assertions.Expect(visit.Button("Delete 5 rows")).ToBeVisibleAsync();
+    }
+
+    [Fact]
+    public async Task Dependent_rows_are_not_counted_with_stale_reads()
+    {
+        await using BrowserSession visit = await OpenAsync("guest");
+        await Cell(visit, "Ann Lindquist").ClickAsync();
+        await visit.Page.EvaluateAsync("async () => { (await import('./sql/data.js')).reading.level = 'local'; }");
+        await visit.Page.RouteAsync("**/db/query?*level=none*", static route => route.AbortAsync());
+
+        await visit.Button("Delete row").ClickAsync();
+
+        await Assertions.Expect(visit.Button("Delete 4 rows")).ToBeVisibleAsync();
+    }
+
+    [Theory]
+    [InlineData("**/db/query?*", 503, "The node is too busy.")]
+    [InlineData("**/api/v1/schema", 200, """{"tables":[],"missing":["foreign keys: too busy"]}""")]
+    public async Task A_failed_check_of_the_dependent_rows_stops_the_deletion(string url, int status, string body)
+    {
+        await using BrowserSession visit = await OpenAsync("guest");
+        visit.Expects = static error => error.Contains("status of 503", StringComparison.Ordinal);
+        await Cell(visit, "Ann Lindquist").ClickAsync();
+        await visit.Button("Delete row").ClickAsync();
+        await Assertions.Expect(visit.Button("Delete 4 rows")).ToBeVisibleAsync();
+
+        await visit.Page.RouteAsync(url, route => route.FulfillAsync(new() { Status = status, Body = body }));
+        await visit.Button("Delete 4 rows").ClickAsync();
+
+        ILocator dialog = visit.Page.GetByRole(AriaRole.Dialog);
+        await Assertions.Expect(dialog).ToContainTextAsync("Nothing was deleted");
+        await Assertions.Expect(dialog).ToContainTextAsync("The referencing rows couldn't be checked");
+        await Assertions.Expect(dialog).ToContainTextAsync("too busy");
     }
 
     [Fact]

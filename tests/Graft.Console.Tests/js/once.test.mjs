@@ -33,6 +33,21 @@ test('A write whose response is lost is retried with the same sequence number', 
   assert.deepEqual(results, ['done', 'next']);
 });
 
+test('A request for a session is retried if its response is lost', async () => {
+  const failures = [failure(0), failure(504, 'unknown')];
+  const open = async () => (failures.length > 0 ? Promise.reject(failures.shift()) : '7');
+
+  const key = await new Writer({ open, wait: async () => {} }).write(async key => key);
+
+  assert.equal(key, '7/1');
+});
+
+test('A write that got no session is not reported as possibly applied', async () => {
+  const writer = new Writer({ open: () => Promise.reject(failure(0)), wait: async () => {} });
+
+  await assert.rejects(writer.write(assert.fail), { message: 'No.' });
+});
+
 test('A rejected write is not retried', async () => {
   const { keys, results } = await run([failure(503, 'rejected'), 'next']);
 

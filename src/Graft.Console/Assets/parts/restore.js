@@ -7,13 +7,14 @@ import { ask } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { nodeName, plural, size } from '../core/format.js';
 import { live, servingNode } from '../core/live.js';
+import { fetchCurrentSchema } from '../core/schema.js';
 import { examine } from './given.js';
 
 /** @param {File} file @returns {Promise<boolean>} Whether the data was replaced. */
 export async function restore(file) {
   const [given, schema] = await Promise.all([
     examine(file, file.name),
-    get('/api/v1/schema').catch(() => null),
+    fetchCurrentSchema().catch(() => null),
   ]);
   if (given.kind === 'refused') {
     await ask({

@@ -33,19 +33,21 @@ export class Writer {
    * @returns {Promise<T>}
    */
   async write(send) {
-    let key = await this.#next();
+    /** @type {string | null} */
+    let key = null;
     let isUnsure = false;
     for (let attempt = 1; ; attempt++) {
       try {
+        key ??= await this.#next();
         return await send(key);
       } catch (error) {
         const { status, outcome } = /** @type {Failure} */ (error);
         const isLost = status === 0 || outcome === 'unknown';
-        isUnsure ||= isLost;
+        isUnsure ||= isLost && key !== null;
         if (status === 409 && !isUnsure && attempt === 1) {
           // The session expired after an hour without writes.
           this.#forget();
-          key = await this.#next();
+          key = null;
         } else if (!isLost || attempt === attemptsMax) {
           // A rejection covers only this attempt. An earlier one may still take effect.
           throw isUnsure ? unsure(error) : error;

@@ -19,6 +19,7 @@ import { byKey, insertRow, keyOf, rowOf, selectWhere, updateRow } from './rows.j
  * @property {(Found & { columns: Set<string> })[]} detached Rows that remain but lose the reference in these columns.
  * @property {Found[]} preventing Rows that block the deletion.
  * @property {boolean} isWhole Whether the lists are complete and the deletion can be undone.
+ * @property {string} [failure] The error message, if the referencing rows couldn't be read.
  */
 
 /** The maximum number of rows that an undo restores. */
@@ -88,8 +89,9 @@ export async function reachOf(table, seen, tables, read) {
 }
 
 /** Describes the effects of a deletion in sentences. Returns none for an unreferenced row. @param {Reach} reach */
-export function sentencesOf({ deleted, detached, preventing, isWhole }) {
+export function sentencesOf({ deleted, detached, preventing, isWhole, failure }) {
   return [
+    failure !== undefined && "The referencing rows couldn't be checked, so more rows may be deleted or changed.",
     deleted.length > 1 &&
       `${isWhole ? '' : 'At least '}${plural(deleted.length, 'row')} will be deleted: ${countsOf(deleted)}.`,
     detached.length > 0 && `${countsOf(detached)} will no longer reference the deleted data.`,

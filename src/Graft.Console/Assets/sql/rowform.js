@@ -1,11 +1,13 @@
 // @ts-check
 // Forms that edit rows. Each form shows the generated statement, and makes no other change.
 
+import { sentence } from '../core/api.js';
 import { notice } from '../core/blocks.js';
 import { ask, tell } from '../core/dialog.js';
 import { h, own } from '../core/dom.js';
 import { plural, size } from '../core/format.js';
-import { deleteRow, differences, findRow, insertRow, rowOf, shownColumns, updateRow } from './rows.js';
+import { fetchCurrentSchema } from '../core/schema.js';
+import { deleteRow, differences, findRow, insertRow, rowOf, shownColumns, updateRow, withTargets } from './rows.js';
 import { readChange, writeChange, writeChanges } from './data.js';
 import { coloured } from './editor.js';
 import { cellText } from './formats.js';
@@ -214,20 +216,35 @@ const isNumbered = (table, column) =>
   table.columns.filter(each => each.key > 0).length === 1;
 
 /**
+ * Finds the rows that a deletion would affect now. Neither the page's schema nor its consistency level is used, because
+ * a row that this check misses is deleted without a warning, and can't be restored.
+ * @param {Table} table
+ * @param {Row} seen
+ * @returns {Promise<import('./reach.js').Reach>}
+ */
+async function findAffectedRows(table, seen) {
+  try {
+    const { tables, missing } = await fetchCurrentSchema();
+    const needed = missing?.find(part => /^(table columns|foreign keys)/.test(part));
+    if (needed) {
+      throw new Error(`The node couldn't read the ${needed}.`);
+    }
+
+    return await reachOf(table, seen, withTargets(tables), (change, rowsMax) =>
+      readChange(change, { rowsMax, level: 'linearizable', seconds: 5 }),
+    );
+  } catch (error) {
+    return { deleted: [{ table, row: seen }], detached: [], preventing: [], isWhole: false, failure: sentence(error) };
+  }
+}
+
+/**
  * Shows the dialog that deletes a row, listing the other affected rows first.
  * @param {Table} table
  * @param {Row} seen
- * @param {Table[]} tables
  * @returns {Promise<Done | null>}
  */
-export async function removeRow(table, seen, tables) {
-  const look = () =>
-    reachOf(table, seen, tables, (change, rowsMax) => readChange(change, { rowsMax, seconds: 5 })).catch(() => ({
-      deleted: [{ table, row: seen }],
-      detached: [],
-      preventing: [],
-      isWhole: false,
-    }));
+export async function removeRow(table, seen) {
   /** @type {import('./reach.js').Reach | null} */
   let found = null;
   let isAsked = false;
@@ -240,7 +257,7 @@ export async function removeRow(table, seen, tables) {
     body: update => {
       if (!isAsked) {
         isAsked = true;
-        look().then(reach => {
+        findAffectedRows(table, seen).then(reach => {
           found = reach;
           update();
         });
@@ -250,14 +267,15 @@ export async function removeRow(table, seen, tables) {
         found === null
           ? h('p.quiet', 'Checking for referencing rows…')
           : sentencesOf(found).map(text => notice('warning', h('p', text))),
+        found?.failure && h('p.quiet', found.failure),
         statement(deleteRow(table, seen), whyAsSeen),
       ];
     },
     act: async signal => {
       const before = found;
-      found = await look();
+      found = await findAffectedRows(table, seen);
       if (before && sentencesOf(before).join() !== sentencesOf(found).join()) {
-        throw new Error('The referencing rows have changed, so nothing was deleted. Review the effects and try again.');
+        throw new Error('Nothing was deleted, because a second check had a different result. Review it and try again.');
       }
 
       const result = await writeChange(deleteRow(table, seen), signal);

@@ -7,7 +7,7 @@ import { h, own } from '../core/dom.js';
 import { count, plural } from '../core/format.js';
 import { go, replace, to } from '../core/router.js';
 import { cellBar } from './cell.js';
-import { fetchTables, levelOf, levels, read, readChange, reading } from './data.js';
+import { fetchTables, knownTables, levelOf, levels, read, readChange, reading } from './data.js';
 import { exportMenus, menu } from './export.js';
 import { filterForm, filterText } from './filterform.js';
 import { Grid } from './grid.js';
@@ -286,7 +286,7 @@ class RowsPage {
         mayChange &&
           h(
             'button.small.danger-text',
-            { type: 'button', onclick: () => this.#done(removeRow(table, seen, this.tables.data ?? [])) },
+            { type: 'button', onclick: () => this.#done(removeRow(table, seen)) },
             'Delete row',
           ),
       ),
@@ -354,7 +354,7 @@ class RowsPage {
     const key = table.foreign_keys.find(
       each => each.columns.includes(column) && each.columns.every(name => seen.get(name) !== null),
     );
-    const others = (this.tables.data ?? []).flatMap(other =>
+    const others = knownTables().flatMap(other =>
       other.foreign_keys
         .filter(
           each =>
