@@ -181,15 +181,7 @@ internal static class FailureMap
             return failure;
         }
 
-        // A node that uses TLS cannot parse a plaintext handshake, and closes the connection.
-        string? advice =
-            !usesTls && connectErrors.Any(static error => error is HandshakeClosedException)
-                ? "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
-            : connectErrors.Any(static error => error is NoTlsException)
-                ? "to connect without TLS, remove --tls, --ca and --cert"
-            : connectErrors.Any(static error => error.InnerException is AuthenticationException)
-                ? "if the node's certificate isn't trusted, specify its certificate authority with --ca FILE"
-            : null;
+        string? advice = HandshakeAdvice(connectErrors, usesTls);
         return advice is not null ? failure with { Facts = failure.Facts.Add(advice), Hints = [] }
             : connectErrors.Any(NodeErrorText.IsWaitingForCluster)
                 ? failure with
@@ -198,6 +190,20 @@ internal static class FailureMap
                 }
             : failure;
     }
+
+    /// <summary>Whether a process accepted one of the connections, and then the handshake failed.</summary>
+    internal static bool HasHandshakeError(IOException[] connectErrors) =>
+        HandshakeAdvice(connectErrors, usesTls: false) is not null;
+
+    // A node that uses TLS cannot parse a plaintext handshake, and closes the connection.
+    private static string? HandshakeAdvice(IOException[] connectErrors, bool usesTls) =>
+        !usesTls && connectErrors.Any(static error => error is HandshakeClosedException)
+            ? "if the node uses TLS, add --ca FILE, or --tls if the system trusts its certificate"
+        : connectErrors.Any(static error => error is NoTlsException)
+            ? "to connect without TLS, remove --tls, --ca and --cert"
+        : connectErrors.Any(static error => error.InnerException is AuthenticationException)
+            ? "if the node's certificate isn't trusted, specify its certificate authority with --ca FILE"
+        : null;
 
     /// <summary>Replaces the node IDs in the facts of a failure with the members' names.</summary>
     internal static Failure WithNames(Failure failure, GroupInfo group)

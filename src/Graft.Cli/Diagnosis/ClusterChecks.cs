@@ -1,4 +1,3 @@
-using System.Security.Authentication;
 using Graft.Network;
 
 namespace Graft.Cli;
@@ -60,12 +59,9 @@ internal static class ClusterChecks
         return facts.Vitals.Exists(static each => each.TimeZone.Length > 0) && !facts.HasProgram;
     }
 
-    // These handshake errors show that a process accepted the connection, so starting a node would not help.
+    // A handshake error shows that a process accepted the connection, so starting a node would not help.
     private static bool IsListening(Connection connection) =>
-        Array.Exists(connection.Client.ListConnectErrors(), IsHandshakeError);
-
-    private static bool IsHandshakeError(IOException error) =>
-        error is HandshakeClosedException or NoTlsException or { InnerException: AuthenticationException };
+        FailureMap.HasHandshakeError(connection.Client.ListConnectErrors());
 
     private static void AddLeaderless(Checks checks, Invocation run, LeaderlessView? view)
     {
