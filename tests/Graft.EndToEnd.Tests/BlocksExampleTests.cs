@@ -83,7 +83,7 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
     }
 
     private static IEnumerable<string> FindPorts() =>
-        Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}");
+        Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}");
 
     // Each fencing token belongs to one process, and tokens never decrease.
     private static void CheckNumbers(IGrouping<string, Line> account)

@@ -7,12 +7,32 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>A conda-forge package that <c>micromamba</c> installs under <c>artifacts</c>.</summary>
 internal static class CondaPackage
 {
+    // All installations share micromamba's package cache.
+    private static readonly SemaphoreSlim InstallLock = new(1);
+
     /// <summary>Installs a package and caches it for later runs.</summary>
     /// <param name="name">The conda-forge package name.</param>
     /// <param name="version">The package version.</param>
     /// <param name="cancellation">Canceled when the test times out.</param>
     /// <returns>The package's bin directory, or null and the reason why it is unavailable.</returns>
     internal static async Task<(string? Programs, string Why)> InstallAsync(
+        string name,
+        string version,
+        CancellationToken cancellation
+    )
+    {
+        await InstallLock.WaitAsync(cancellation);
+        try
+        {
+            return await InstallCoreAsync(name, version, cancellation);
+        }
+        finally
+        {
+            InstallLock.Release();
+        }
+    }
+
+    private static async Task<(string? Programs, string Why)> InstallCoreAsync(
         string name,
         string version,
         CancellationToken cancellation
@@ -69,7 +89,7 @@ internal static class CondaPackage
         }
         catch (IOException) when (Directory.Exists(kept))
         {
-            // Another test or run installed it first.
+            // Another run installed it first.
             Directory.Delete(begun, recursive: true);
         }
 

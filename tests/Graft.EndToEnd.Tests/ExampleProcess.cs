@@ -91,7 +91,7 @@ internal sealed class ExampleProcess : IAsyncDisposable
 
     // A node must get its port back on restart. An ephemeral port could be assigned to another process while the node
     // is down.
-    private static string WithPort(string word) => word == "127.0.0.1:0" ? PageSession.FindPort().ToString() : word;
+    private static string WithPort(string word) => word == "127.0.0.1:0" ? FreePorts.Reserve().ToString() : word;
 
     /// <summary>Reads until a line contains <paramref name="mark"/>, and returns the rest of that line.</summary>
     internal async Task<string> ReadAsync(string mark, CancellationToken cancellation)

@@ -21,7 +21,7 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
 {
     private const int TriesMax = 20;
 
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(30) };
+    private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
     private readonly Dictionary<long, long> _done = [];
     private readonly HashSet<long> _never = [];
     private readonly List<string> _wrong = [];

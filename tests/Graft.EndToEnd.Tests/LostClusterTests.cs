@@ -50,7 +50,7 @@ public sealed class LostClusterTests : IDisposable
     public async Task A_rebuilt_server_has_every_archived_row_and_its_accounts_settings_and_webhook()
     {
         await using S3Server s3 = await S3Server.StartAsync(_directory, _bound.Token);
-        string hook = $"http://{PageSession.FindPort()}/";
+        string hook = $"http://{FreePorts.Reserve()}/";
         using var receiver = new HttpListener { Prefixes = { hook } };
         receiver.Start();
         await using var machines = new ThreeMachines { CommandTimeout = "5m" };
@@ -100,7 +100,7 @@ public sealed class LostClusterTests : IDisposable
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
         await using S3Server s3 = await S3Server.StartAsync(_directory, _bound.Token);
-        IPEndPoint[] ports = [.. Enumerable.Range(0, 4).Select(static _ => PageSession.FindPort())];
+        IPEndPoint[] ports = [.. Enumerable.Range(0, 4).Select(static _ => FreePorts.Reserve())];
         await using var machines = new ThreeMachines
         {
             CommandTimeout = "5m",

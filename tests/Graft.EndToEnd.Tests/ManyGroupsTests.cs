@@ -14,7 +14,7 @@ public sealed class ManyGroupsTests : IAsyncDisposable
     private readonly GraftNodes _commands = new();
     private readonly NodeAddress[] _addresses =
     [
-        .. Enumerable.Range(0, 6).Select(static _ => NodeAddress.Parse($"{PageSession.FindPort()}")),
+        .. Enumerable.Range(0, 6).Select(static _ => NodeAddress.Parse($"{FreePorts.Reserve()}")),
     ];
     private readonly SortedDictionary<int, NodeChild> _nodes = [];
     private readonly List<GraftClient> _clients = [];

@@ -126,7 +126,9 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         Type("nodes=(127.0.0.1:4101 127.0.0.1:4102 127.0.0.1:4103); ports=(\"${nodes[@]#*:}\")");
         Type("sed -i \"s/:4101/:${ports[0]}/; s/:4102/:${ports[1]}/; s/:4103/:${ports[2]}/\" Properties/launch*");
         Type("dotnet build -warnaserror");
-        Type("totals() { grep -c ^total node$1.log; }; counts() { until (($(totals $1) > $2)); do sleep 0.1; done; }");
+        Type("require_nodes() { for pid in ${pids[@]}; do kill -0 $pid || { tail -n 40 node?.log; exit; }; done; }");
+        Type("totals() { grep -c ^total node$1.log; }");
+        Type("counts() { until (($(totals $1) > $2)); do require_nodes; sleep 0.1; done; }");
         Type($"set -m; for node in 3 2 1; do : > node$node.log; {start} >> node$node.log & pids[node]=$!; done");
         Type("counts 1 1 && counts 2 1 && counts 3 1");
         if (replacesDisks)
@@ -139,8 +141,9 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
             );
         }
 
-        Type("kill -9 -- -${pids[1]}; counts 2 $(($(totals 2) + 2)) && counts 3 $(($(totals 3) + 2))");
-        Type("grep -h ^total node?.log | sort | uniq -d");
+        Type("kill -9 -- -${pids[1]}; unset 'pids[1]'");
+        Type("counts 2 $(($(totals 2) + 2)) && counts 3 $(($(totals 3) + 2))");
+        Type("grep -h ^total node?.log | sort | uniq -d | wc -l", "0\n");
         Type("kill -- -${pids[2]} -${pids[3]}; wait ${pids[2]} ${pids[3]}");
     }
 

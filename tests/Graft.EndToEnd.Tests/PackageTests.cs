@@ -92,8 +92,11 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
             export DEBIAN_FRONTEND=noninteractive HOME=/root GRAFT_CONFIG=none
             node=http://127.0.0.1:8080 text='Content-Type: text/plain'
             start() {
-              graft start 127.0.0.1:8080 -c 127.0.0.1:8080 --data /root/data >/dev/null 2>&1 &
-              until curl -sf $node/readyz >/dev/null; do sleep 0.1; done
+              graft start 127.0.0.1:8080 -c 127.0.0.1:8080 --data /root/data >/root/log 2>&1 &
+              until curl -sf $node/readyz >/dev/null; do
+                kill -0 $! || { cat /root/log; exit 1; }
+                sleep 0.1
+              done
             }
             write() {
               while [ ! -e /root/enough ]; do
@@ -133,6 +136,8 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
             mount -t overlay overlay -o lowerdir=/,upperdir=layer/above,workdir=layer/work layer/root
             mount --rbind /dev layer/root/dev
             mount -t proc proc layer/root/proc
+            # The old release fails to bootstrap if other tests stall the disk for ten seconds.
+            mount -t tmpfs tmpfs layer/root/root
             cp "$1" layer/root/old.deb && cp "$2" layer/root/new.deb && cp inside.sh layer/root
             exec chroot layer/root bash /inside.sh
 

@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Graft.Testing;
@@ -22,14 +20,6 @@ internal sealed partial class PageSession : IDisposable
     // The default address of graft. The page's node with this address actually listens on another port.
     private const string DefaultAddress = "127.0.0.1:8080";
     private const string Masked = "#";
-
-    // Below the ephemeral port range. Concurrent test runs start at distant offsets.
-    private const int PortMin = 12_000;
-    private const int PortCount = 20_001;
-
-    // graft run --trial also listens on the two ports after the given one.
-    private const int PortStep = 3;
-    private static int _lastPort = System.Environment.ProcessId * 997;
 
     private const string Marker = "## the next command of the page: ";
 
@@ -108,23 +98,35 @@ internal sealed partial class PageSession : IDisposable
         _script.Append("next\n").Append(runsOn ? "terminal " : "").Append(command.Text).Append('\n');
     }
 
-    /// <summary>Runs all commands and fails at the first whose result differs from the page.</summary>
-    internal async Task AssertAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Runs the commands, and fails as soon as a result differs from the page. A later command might wait forever for
+    /// the effect of the one that failed.
+    /// </summary>
+    internal Task AssertAsync(CancellationToken cancellation)
     {
-        (string Output, int Status)[] outcomes = await RunAsync(cancellation);
-        for (int i = 0; i < _commands.Count; i++)
+        int next = 0;
+        return RunAsync(cancellation, said =>
         {
-            (string text, string shown) = (_commands[i].Text, _commands[i].Output);
-            Assert.True(
-                shown.Length == 0 ? outcomes[i].Status == 0 : IsLike(shown, outcomes[i].Output),
-                $"The page says of '{text}':\n{shown}and it was, with status {outcomes[i].Status}:\n"
-                    + $"{outcomes[i].Output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}"
-            );
-        }
+            for ((string Output, int Status)[] outcomes = ParseOutcomes(said); next < outcomes.Length; next++)
+            {
+                (string text, string shown) = (_commands[next].Text, _commands[next].Output);
+                (string output, int status) = outcomes[next];
+                Assert.True(
+                    shown.Length == 0 ? status == 0 : IsLike(shown, output),
+                    $"The page says of '{text}':\n{shown}and it was, with status {status}:\n"
+                        + $"{output}\nAll of it:\n{string.Concat(outcomes.Select(static each => each.Output))}"
+                );
+            }
+        });
     }
 
     /// <summary>Runs all commands and returns the output and exit status of each.</summary>
-    internal async Task<(string Output, int Status)[]> RunAsync(CancellationToken cancellation)
+    /// <param name="cancellation">Kills the shell.</param>
+    /// <param name="check">Called with the accumulated output after each read. An exception kills the shell.</param>
+    internal async Task<(string Output, int Status)[]> RunAsync(
+        CancellationToken cancellation,
+        Action<string>? check = null
+    )
     {
         string script = _script.Append("next\n").ToString();
         RequirePrerequisites();
@@ -134,25 +136,10 @@ internal sealed partial class PageSession : IDisposable
             Environment.TryAdd("GRAFT_CLUSTER", first);
         }
 
-        string said = Killed().Replace(await RunAsync("bash", Replace(script, _ports), cancellation), "");
-        string[] outputs =
-        [
-            .. Replace(said, _ports.ToDictionary(static port => port.Value, static port => port.Key))
-                .Split($"\n{Marker}")
-                .Skip(1),
-        ];
-        Assert.True(outputs.Length == _commands.Count + 1, $"The page's commands ended early. {said}");
-        return
-        [
-            .. Enumerable
-                .Range(0, _commands.Count)
-                .Select(i =>
-                    (
-                        outputs[i][(outputs[i].IndexOf('\n', StringComparison.Ordinal) + 1)..],
-                        int.Parse(outputs[i + 1].Split('\n')[0], CultureInfo.InvariantCulture)
-                    )
-                ),
-        ];
+        string said = await RunAsync("bash", Replace(script, _ports), cancellation, check);
+        (string Output, int Status)[] outcomes = ParseOutcomes(said);
+        Assert.True(outcomes.Length == _commands.Count, $"The page's commands ended early. {said}");
+        return outcomes;
     }
 
     /// <summary>
@@ -162,6 +149,28 @@ internal sealed partial class PageSession : IDisposable
         Pattern(shown).IsMatch(Mask(ProgressLine().Replace(real, "")));
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
+
+    // Returns the outcomes of the commands that have ended. Each marker is followed by the previous command's status.
+    private (string Output, int Status)[] ParseOutcomes(string said)
+    {
+        string[][] parts =
+        [
+            .. Replace(
+                    Killed().Replace(said, ""),
+                    _ports.ToDictionary(static port => port.Value, static port => port.Key)
+                )
+                .Split($"\n{Marker}")
+                .Skip(1)
+                .Select(static part => part.Split('\n', 2))
+                .TakeWhile(static part => part.Length == 2),
+        ];
+        return
+        [
+            .. parts.Zip(parts.Skip(1), static (own, next) =>
+                (own[1], int.Parse(next[0], CultureInfo.InvariantCulture))
+            ),
+        ];
+    }
 
     private void RequirePrerequisites()
     {
@@ -189,31 +198,7 @@ internal sealed partial class PageSession : IDisposable
                 .Except(_ports.Keys)
         )
         {
-            _ports[address] = FindPort().ToString();
-        }
-    }
-
-    /// <summary>Returns a free port that is unlikely to be taken soon.</summary>
-    /// <remarks>
-    /// A page may bind the address only minutes later. By then the OS could have assigned an ephemeral port to another
-    /// process.
-    /// </remarks>
-    internal static IPEndPoint FindPort()
-    {
-        for (; ; )
-        {
-            var place = new IPEndPoint(
-                IPAddress.Loopback,
-                PortMin + (int)((uint)Interlocked.Add(ref _lastPort, PortStep) % PortCount)
-            );
-            try
-            {
-                using var listener = new TcpListener(place);
-                listener.Start();
-                return place;
-            }
-            catch (SocketException taken)
-                when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied) { }
+            _ports[address] = FreePorts.Reserve().ToString();
         }
     }
 
@@ -230,7 +215,12 @@ internal sealed partial class PageSession : IDisposable
     /// Runs a script in the session's directory with the built <c>graft</c> on the PATH, and returns its output.
     /// </summary>
     /// <exception cref="System.ComponentModel.Win32Exception">The shell isn't installed.</exception>
-    internal async Task<string> RunAsync(string shell, string script, CancellationToken cancellation)
+    internal async Task<string> RunAsync(
+        string shell,
+        string script,
+        CancellationToken cancellation,
+        Action<string>? check = null
+    )
     {
         var start = new ProcessStartInfo(shell, ["-c", script])
         {
@@ -259,6 +249,7 @@ internal sealed partial class PageSession : IDisposable
             while (await process.StandardOutput.ReadAsync(buffer, cancellation) is > 0 and int read)
             {
                 said.Append(buffer, 0, read);
+                check?.Invoke(said.ToString());
             }
 
             await process.WaitForExitAsync(cancellation);

@@ -17,4 +17,19 @@ public sealed class PageSessionTests
 
         await session.AssertAsync(bound.Token);
     }
+
+    [Theory]
+    [InlineData("false", "")]
+    [InlineData("echo wrong", "right\n")]
+    public async Task A_wrong_result_is_reported_although_the_next_command_never_ends(string command, string shown)
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        using var session = new PageSession();
+        session.Type(new PageCommand(command, shown));
+        session.Type(new PageCommand("sleep 7200", ""));
+
+        Exception? failure = await Record.ExceptionAsync(() => session.AssertAsync(bound.Token));
+
+        Assert.StartsWith($"The page says of '{command}'", failure?.Message, StringComparison.Ordinal);
+    }
 }

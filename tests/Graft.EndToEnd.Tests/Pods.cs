@@ -22,7 +22,7 @@ internal sealed partial class Pods : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("graft-pods-").FullName;
     private readonly string[] _addresses =
     [
-        .. Enumerable.Range(0, Count).Select(static _ => PageSession.FindPort().ToString()),
+        .. Enumerable.Range(0, Count).Select(static _ => FreePorts.Reserve().ToString()),
     ];
     private readonly Process?[] _running = new Process?[Count];
     private readonly int[] _starts = new int[Count];

@@ -147,7 +147,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         new()
         {
             Data = Path.Join(_root, $"node{node}"),
-            Listen = _addresses[node].Host is null ? NodeAddress.Parse($"{PageSession.FindPort()}") : _addresses[node],
+            Listen = _addresses[node].Host is null ? NodeAddress.Parse($"{FreePorts.Reserve()}") : _addresses[node],
             Join = node == 0 ? [] : [_addresses[0]],
             Extra = _extra,
         };

@@ -26,7 +26,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     private readonly CancellationTokenSource _bound;
     private readonly string _root = Directory.CreateTempSubdirectory("graft-machines-").FullName;
-    private readonly string[] _addresses = [.. Enumerable.Range(0, Count).Select(_ => $"{PageSession.FindPort()}")];
+    private readonly string[] _addresses = [.. Enumerable.Range(0, Count).Select(_ => $"{FreePorts.Reserve()}")];
     private readonly ExampleProcess?[] _services = new ExampleProcess?[Count];
 
     internal ThreeMachines()

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Graft.Network;
 using Graft.TestServer;
 using Microsoft.EntityFrameworkCore;
@@ -17,19 +15,15 @@ public sealed class LostAnswerTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        int port = FindPort();
-        _relay = new Relay(port);
+        _relay = new Relay();
         _server = await GraftTestServer.StartAsync(
             new GraftTestServerOptions
             {
-                Configure = options =>
-                {
-                    options.Listen = new NodeAddress("127.0.0.1", port);
-                    options.Advertised = new NodeAddress("127.0.0.1", _relay.Port);
-                },
+                Configure = options => options.Advertised = new NodeAddress("127.0.0.1", _relay.Port),
             },
             Cancellation
         );
+        _relay.Target = _server.Server.Node.Address.Port;
     }
 
     public async ValueTask DisposeAsync()
@@ -66,14 +60,6 @@ public sealed class LostAnswerTests : IAsyncLifetime
 
         Assert.Equal(1, _relay.Lost);
         Assert.Equal("ann", (await shop.Customers.SingleAsync(Cancellation)).Name);
-    }
-
-    // Gets a free port from the OS. The caller binds it again immediately.
-    private static int FindPort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     private async Task<Shop> CreateShopAsync()

@@ -14,13 +14,16 @@ internal sealed class Relay : IAsyncDisposable
     private int _losses;
     private int _lost;
 
-    internal Relay(int target)
+    internal Relay()
     {
         _listener.Start();
-        _accepting = AcceptAsync(target);
+        _accepting = AcceptAsync();
     }
 
     internal int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
+
+    /// <summary>The port to which new connections are forwarded.</summary>
+    internal int Target { get; set; }
 
     /// <summary>The number of responses dropped.</summary>
     internal int Lost => Volatile.Read(ref _lost);
@@ -35,14 +38,14 @@ internal sealed class Relay : IAsyncDisposable
         _end.Dispose();
     }
 
-    private async Task AcceptAsync(int target)
+    private async Task AcceptAsync()
     {
         List<Task> passing = [];
         try
         {
             while (true)
             {
-                passing.Add(PassAsync(await _listener.AcceptTcpClientAsync(_end.Token), target));
+                passing.Add(PassAsync(await _listener.AcceptTcpClientAsync(_end.Token), Target));
             }
         }
         finally

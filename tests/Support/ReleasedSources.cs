@@ -24,7 +24,9 @@ internal sealed class ReleasedSources
     /// <summary>Extracts the sources from git, unless they are already extracted.</summary>
     internal static async Task<ReleasedSources> OfAsync(string commit, CancellationToken cancellation)
     {
-        string root = Path.Join(SourceTree.Root, "artifacts", "released", commit);
+        // BuildLock is per process, so the jobs of ./test --long for older releases use separate directories.
+        string folder = Environment.GetEnvironmentVariable("GRAFT_RELEASED") is null ? commit : $"{commit}-selected";
+        string root = Path.Join(SourceTree.Root, "artifacts", "released", folder);
         await BuildLock.WaitAsync(cancellation);
         try
         {

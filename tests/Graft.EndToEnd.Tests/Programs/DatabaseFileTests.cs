@@ -101,7 +101,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
-        _nodes = [.. Enumerable.Range(0, machines).Select(static _ => $"{PageSession.FindPort()}")];
+        _nodes = [.. Enumerable.Range(0, machines).Select(static _ => $"{FreePorts.Reserve()}")];
     }
 
     private string FolderOf(int machine) => Directory.CreateDirectory(Path.Join(_root, $"machine{machine}")).FullName;

@@ -97,7 +97,7 @@ public sealed class DirectoryTests : IAsyncDisposable
     {
         using CancellationTokenSource bound = HangLimit.Start();
         string[] proxies = FindAddresses();
-        string port = $"{PageSession.FindPort().Port}";
+        string port = $"{FreePorts.Reserve().Port}";
         CreateMachines(at => ["--listen", $"{proxies[at]}={port}", "--", "python3", "-c", Gallery, port]);
         _machines.ForEach(static machine => machine.Start());
 
@@ -110,8 +110,7 @@ public sealed class DirectoryTests : IAsyncDisposable
         Assert.Equal("8000000", bytes);
     }
 
-    private static string[] FindAddresses() =>
-        [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private static string[] FindAddresses() => [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
 
     // Repeats the request until the proxy and the application are up.
     private static async Task<string> RequestAsync(HttpMethod method, string proxy, CancellationToken cancellation)

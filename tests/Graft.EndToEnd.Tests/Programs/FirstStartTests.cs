@@ -12,7 +12,7 @@ public sealed class FirstStartTests
     {
         Prerequisite.RequireLinuxX64();
         string root = Directory.CreateTempSubdirectory("graft-first-start-").FullName;
-        string[] nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+        string[] nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
         string all = string.Join(',', nodes);
         ProgramMachine[] machines =
         [

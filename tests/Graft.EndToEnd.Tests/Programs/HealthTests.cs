@@ -26,7 +26,7 @@ public sealed class HealthTests : IAsyncDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-health-").FullName;
     private readonly CancellationTokenSource _bound = HangLimit.Start();
-    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
     private readonly List<ProgramMachine> _machines = [];
 
     public async ValueTask DisposeAsync()
@@ -165,7 +165,7 @@ public sealed class HealthTests : IAsyncDisposable
 
     private void StartMachines()
     {
-        int port = PageSession.FindPort().Port;
+        int port = FreePorts.Reserve().Port;
         foreach (string node in _nodes)
         {
             var machine = new ProgramMachine(

@@ -12,8 +12,8 @@ internal sealed class ProgramMachines : IAsyncDisposable
 
     internal ProgramMachines(IApplication application)
     {
-        string[] nodes = [.. Ports.Select(static _ => $"{PageSession.FindPort()}")];
-        int programPort = PageSession.FindPort().Port;
+        string[] nodes = [.. Ports.Select(static _ => $"{FreePorts.Reserve()}")];
+        int programPort = FreePorts.Reserve().Port;
         _all =
         [
             .. Ports.Select(
@@ -46,7 +46,7 @@ internal sealed class ProgramMachines : IAsyncDisposable
     }
 
     /// <summary>The ports at which clients reach the application, whichever machine runs it.</summary>
-    internal int[] Ports { get; } = [.. Enumerable.Range(0, Count).Select(static _ => PageSession.FindPort().Port)];
+    internal int[] Ports { get; } = [.. Enumerable.Range(0, Count).Select(static _ => FreePorts.Reserve().Port)];
 
     /// <summary>The latest output of the machines and the application, for failure messages.</summary>
     internal string Said => string.Join('\n', _all.Select(static (machine, at) => $"--- machine {at}\n{machine.Said}"));

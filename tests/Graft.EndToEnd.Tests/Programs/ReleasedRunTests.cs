@@ -49,7 +49,7 @@ public sealed class ReleasedRunTests
         }
 
         string[] files = hasUploads ? ["--files", "media"] : [];
-        string node = $"{PageSession.FindPort()}";
+        string node = $"{FreePorts.Reserve()}";
         await using var machine = new ProgramMachine(
             directory.Root,
             [

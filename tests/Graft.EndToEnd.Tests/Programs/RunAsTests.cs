@@ -44,7 +44,7 @@ public sealed class RunAsTests : IDisposable
 
     private async Task<string> RunAsync(string script, string until)
     {
-        string node = $"{PageSession.FindPort()}";
+        string node = $"{FreePorts.Reserve()}";
         await using var machine = new ProgramMachine(
             _root,
             [

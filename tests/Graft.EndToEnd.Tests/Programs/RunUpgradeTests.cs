@@ -1,3 +1,6 @@
+using Graft.Client;
+using Graft.Consensus;
+using Graft.Network;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
@@ -37,7 +40,7 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         """;
 
     private readonly GraftNodes _directory = new(BuiltPackages.BuildAllowance);
-    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
     private readonly ProgramMachine?[] _machines = new ProgramMachine?[3];
     private string[] _uploads = [];
 
@@ -64,8 +67,7 @@ public sealed class RunUpgradeTests : IAsyncDisposable
                 _directory.Bound
             );
         string current = GraftCommand.Program;
-        Array.ForEach([0, 1, 2], at => Start(at, old));
-        await UntilAsync(() => Confirmed > 0);
+        await StartClusterAsync(old);
 
         // Each machine is down while the other two commit, so each restarted machine has to catch up and vote.
         (int, string)[] steps = [(0, current), (1, current), (0, old), (2, current), (0, current)];
@@ -94,8 +96,7 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         string old = await released.BuildAsync("src/Graft.Cli", _directory.Bound);
         string current = GraftCommand.Program;
         _uploads = ["media"];
-        Array.ForEach([0, 1, 2], at => Start(at, old));
-        await UntilAsync(() => Confirmed > 0);
+        await StartClusterAsync(old);
 
         // The last three steps kill every machine, so the application checks the data again after the upgrade.
         (int, string)[] steps =
@@ -121,6 +122,23 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         _directory.PathOf($"machine{at}/data/pages/g2") is var replica
         && File.Exists(Path.Join(replica, "store", "control"))
         && Directory.GetFiles(replica).Length == 0;
+
+    // The application may commit while only two machines vote, and killing one of those would stop the cluster.
+    private async Task StartClusterAsync(string program)
+    {
+        Array.ForEach([0, 1, 2], at => Start(at, program));
+        await UntilAsync(() => Confirmed > 0);
+        foreach (GroupId group in new GroupId[] { new(1), new(2) })
+        {
+            await using var client = new GraftClient(new() { Seeds = [NodeAddress.Parse(_nodes[0])], Group = group });
+            await Poll.UntilAsync(
+                () => client.DescribeAsync(HangLimit.Duration, _directory.Bound).AsTask(),
+                static info =>
+                    !info.IsChanging
+                    && info.Membership.Members.ToArray().Count(static member => member.Role == MemberRole.Voter) == 3
+            );
+        }
+    }
 
     private void Start(int at, string program)
     {

@@ -23,7 +23,7 @@ public sealed class ShrinkingTests : IAsyncDisposable
         """;
 
     private readonly GraftNodes _commands = new();
-    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{PageSession.FindPort()}")];
+    private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
     private readonly List<ProgramMachine> _machines = [];
 
     public async ValueTask DisposeAsync()
