@@ -103,7 +103,11 @@ install_tools() {
     pgrep:procps script:bsdutils systemd-analyze:systemd; do
     command -v "${each%:*}" >/dev/null || missing+=("${each#*:}")
   done
-  ((${#missing[@]} > 0)) || return 0
+  if ((${#missing[@]} == 0)); then
+    # The test of the container image downloads packages, which needs a current index.
+    ((EUID != 0)) || apt-get update -qq </dev/null >"$logs/apt" 2>&1 || true
+    return 0
+  fi
 
   if ((EUID != 0)) || ! command -v apt-get >/dev/null; then
     echo "Some tests will fail without these Debian packages: sudo apt-get install ${missing[*]}"
@@ -266,6 +270,19 @@ run_worker() {
       cat "$logs/$job"
     fi
     printf '%-34s %5d s  %s\n' "$job" $((SECONDS - started)) "$(totals "$job")"
+    touch "$logs/$job.claimed/reported"
+  done
+}
+
+# Prints the latest output of the jobs that were running when the run was interrupted, for example by CI's time limit.
+report_unfinished() {
+  local claim log
+  for claim in "$logs"/*.claimed; do
+    log=${claim%.claimed}
+    if [[ -f $log && ! -f $claim/reported ]]; then
+      echo "${log##*/} didn't finish. Its latest output:"
+      tail -n 40 "$log"
+    fi
   done
 }
 

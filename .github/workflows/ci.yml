@@ -24,7 +24,7 @@ jobs:
   all:
     name: ./test --all (Linux x64)
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
