@@ -89,8 +89,10 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
     public async Task Dependent_rows_are_not_counted_with_stale_reads()
     {
         await using BrowserSession visit = await OpenAsync("guest");
+        await visit.GoAsync("#/sql?level=local", "SQL");
+        await visit.GoAsync("#/schema/guest", "guest");
+        await Assertions.Expect(visit.Page.GetByText("1 to 2 of 2 rows · stale")).ToBeVisibleAsync();
         await Cell(visit, "Ann Lindquist").ClickAsync();
-        await visit.Page.EvaluateAsync("async () => { (await import('./sql/data.js')).reading.level = 'local'; }");
         await visit.Page.RouteAsync("**/db/query?*level=none*", static route => route.AbortAsync());
 
         await visit.Button("Delete row").ClickAsync();
