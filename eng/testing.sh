@@ -9,10 +9,11 @@ readonly batch_jobs=(
   Graft.Archive.Tests Graft.DatabasePages.Tests Graft.Coordination.Tests formatting Graft.Consensus.Tests
   Graft.Client.Tests Graft.Architecture.Tests
 )
-# The longest of the other jobs.
+# The longest of the other jobs. The console's tests are last, to keep them apart from the end-to-end tests. Chromium
+# runs in its own session, so Linux may give it as much CPU time as all other jobs together (autogroups in sched(7)).
 readonly longest_jobs=(
-  packages Graft.EndToEnd.Tests Graft.Server.Tests specification Graft.Console.Tests
-  Graft.Supervisor.Tests Graft.Data.Tests Graft.Tests Graft.Cli.Tests
+  packages Graft.EndToEnd.Tests Graft.Server.Tests specification
+  Graft.Supervisor.Tests Graft.Data.Tests Graft.Tests Graft.Cli.Tests Graft.Console.Tests
 )
 
 readonly times=artifacts/test-times.txt

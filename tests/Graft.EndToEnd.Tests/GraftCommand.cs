@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -21,11 +22,13 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
     /// <param name="typed">The arguments of <c>graft</c>.</param>
     /// <param name="cancellation">Canceled when the test times out.</param>
     /// <param name="directory">The working directory. Defaults to that of the test.</param>
+    /// <param name="expectedCode">The exit code that the caller asserts, which determines the timeout.</param>
     internal static async Task<GraftCommand> RunAsync(
         string input,
         string[] typed,
         CancellationToken cancellation,
-        string? directory = null
+        string? directory = null,
+        int? expectedCode = null
     )
     {
         string[] command = ExampleProcess.CommandOf(Program);
@@ -38,9 +41,11 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
             WorkingDirectory = directory ?? "",
         };
 
-        // The default of 5 s suits interactive use, but may be too short on a busy machine. Tests of timeouts pass
-        // --timeout.
-        start.Environment.TryAdd("GRAFT_TIMEOUT", "15s");
+        // A command that must get a response (4 is an authentication error) waits for it. The others, such as status,
+        // may use up their timeout on a node that is down. Tests of timeouts pass --timeout.
+        bool needsResponse =
+            expectedCode is 4 || (expectedCode is 0 && typed is ["command" or "query" or "user" or "token", ..]);
+        start.Environment.TryAdd("GRAFT_TIMEOUT", needsResponse ? HangLimit.Argument : "15s");
         using Process process = Process.Start(start)!;
         try
         {

@@ -136,7 +136,7 @@ public sealed class GraftCommandTests : IAsyncDisposable
 
     private async Task<GraftCommand> ExpectAsync(int code, string[] typed, string input)
     {
-        GraftCommand ended = await GraftCommand.RunAsync(input, typed, Bound);
+        GraftCommand ended = await GraftCommand.RunAsync(input, typed, Bound, expectedCode: code);
         Assert.True(
             ended.Code == code,
             $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n"

@@ -96,7 +96,7 @@ internal sealed class GraftNodes : IAsyncDisposable
 
     internal async Task<GraftCommand> ExpectAsync(int code, params string[] typed)
     {
-        GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound, Root);
+        GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound, Root, code);
         Assert.True(
             ended.Code == code,
             $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n{Said}"

@@ -214,7 +214,7 @@ public sealed class SecurityTests : IAsyncDisposable
     }
 
     private async Task WriteAsync(string peers, params string[] login) =>
-        await ExpectAsync(0, ["command", "INSERT INTO t VALUES (1)", "-c", peers, "--timeout", "20s", .. login]);
+        await ExpectAsync(0, ["command", "INSERT INTO t VALUES (1)", "-c", peers, .. login]);
 
     private async Task StartAsync(int at, string address, string[] more)
     {
@@ -258,7 +258,7 @@ public sealed class SecurityTests : IAsyncDisposable
 
     private async Task<GraftCommand> ExpectAsync(int code, string[] typed)
     {
-        GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound);
+        GraftCommand ended = await GraftCommand.RunAsync("", typed, Bound, expectedCode: code);
         Assert.True(
             ended.Code == code,
             $"graft {string.Join(' ', typed)} ended with {ended.Code}, not {code}:\n{ended.Out}{ended.Error}\n"
