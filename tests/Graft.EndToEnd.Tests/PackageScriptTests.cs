@@ -2,7 +2,7 @@ using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
-/// <summary>Runs a copy of <c>./package</c> with a script in place of the SDK.</summary>
+/// <summary>Runs a copy of <c>./package</c> with a fake <c>dotnet</c> command.</summary>
 public sealed class PackageScriptTests
 {
     [Theory]

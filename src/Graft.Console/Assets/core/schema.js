@@ -1,5 +1,5 @@
 // @ts-check
-// The schema for dialogs that tell the user what an action will delete.
+// The schema for dialogs that show what an action will delete.
 
 import { get, post } from './api.js';
 
