@@ -29,7 +29,7 @@ def replace(path: str, pattern: str, replacement: str) -> None:
 
 def freeze_rules(next_version: str) -> None:
     """Gives the newest rule set the name that released nodes have hashed, and opens the next set."""
-    source = "src/Graft.Sqlite/Engines/SqlRules.cs"
+    source = "src/Graft.Sqlite/Engines/RuleSets.cs"
     number = ORDINALS.index(find(source, r"All \{ get; \} = \[.*, (\w+)\];")[1]) + 1
     released, following = ORDINALS[number - 1 : number + 1]
 

@@ -52,7 +52,7 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.NotEqual(0, await new TestTerminal().RunAsync(["query", "SELECT * FROM orders", .. reports]));
 
         // The only node runs this version, so the cluster moves to the newest SQL rules.
-        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == SqlRules.Newest.Number);
+        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
 
         await new TestTerminal().ExpectAsync(0, ["command", "INSERT INTO people(name) VALUES ('Alan')", .. root]);
         Assert.Equal("5", await QueryAsync("SELECT count(*) FROM notes", root));

@@ -17,7 +17,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 {
     private const string SqliteTests = "Graft.Sqlite.Tests";
     private const string Reader = $"tests/{SqliteTests}/Releases/DecidedCommands.cs";
-    private const int NewestRules = 5;
+    private const int NewestRules = 6;
 
     private readonly GraftNodes _nodes = new(BuiltPackages.BuildAllowance);
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };

@@ -27,7 +27,7 @@ internal static class Settings
 
     /// <summary>The release that the upgrade tests start from: <c>GRAFT_RELEASED</c>, or the latest one.</summary>
     internal static string ReleasedCommit =>
-        Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit ? commit : "ac1acd65";
+        Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit ? commit : "214203b2";
 
     /// <summary>The number of random scripts used to compare releases.</summary>
     internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 100, all: 100, soak: 200));

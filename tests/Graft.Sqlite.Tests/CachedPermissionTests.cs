@@ -32,7 +32,7 @@ public sealed class CachedPermissionTests
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         string path = Path.Combine(database.Directory, "copy");
         await File.WriteAllBytesAsync(path, await database.FileAsync(), cancellation);
-        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
+        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest);
         using var factory = new ConnectionFactory(engine, database.Directory);
         using var reader = new Reader(
             factory.OpenReader(path),

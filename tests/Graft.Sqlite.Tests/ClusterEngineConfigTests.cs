@@ -9,8 +9,8 @@ public sealed class ClusterEngineConfigTests
     [InlineData("MUTEX_W32", "MUTEX_PTHREADS")]
     public void Only_released_rules_tell_the_Windows_build_from_the_Linux_build(string windows, string linux)
     {
-        Assert.Equal(linux, FingerprintProbe.Normalize(windows, SqlRules.Fifth));
-        Assert.Equal(windows, FingerprintProbe.Normalize(windows, SqlRules.Fourth));
+        Assert.Equal(linux, FingerprintProbe.Normalize(windows, RuleSets.Fifth));
+        Assert.Equal(windows, FingerprintProbe.Normalize(windows, RuleSets.Fourth));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class ClusterEngineConfigTests
         SqliteLibrary library = SqliteLibrary.Load(null);
         Fingerprint[] all =
         [
-            .. SqlRules.All.SelectMany(rules =>
+            .. RuleSets.All.SelectMany(rules =>
                 new[]
                 {
                     FingerprintProbe.Of(library, foreignKeys: true, rules),
@@ -132,9 +132,9 @@ public sealed class ClusterEngineConfigTests
                 }
             ),
         ];
-        Assert.Equal(all[0], FingerprintProbe.Of(library, foreignKeys: true, SqlRules.First));
+        Assert.Equal(all[0], FingerprintProbe.Of(library, foreignKeys: true, RuleSets.First));
         Assert.Equal(
-            2 * SqlRules.All.Count,
+            2 * RuleSets.All.Count,
             all.Select(static one => one.Value).Distinct(StringComparer.Ordinal).Count()
         );
     }

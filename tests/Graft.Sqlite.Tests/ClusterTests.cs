@@ -139,7 +139,7 @@ public sealed class ClusterTests
                     StringComparison.Ordinal
                 );
             },
-            rules: SqlRules.First
+            rules: RuleSets.First
         );
 
     [Fact]
@@ -263,7 +263,7 @@ public sealed class ClusterTests
                     Assert.Equal(LoadedDatabaseTests.Kept, await TextAsync(at(name), LoadedDatabaseTests.Rows));
                 }
             },
-            rules: SqlRules.First
+            rules: RuleSets.First
         );
 
     [Fact]
@@ -404,7 +404,7 @@ public sealed class ClusterTests
                 Assert.Equal(3, times.Distinct(StringComparer.Ordinal).Count());
                 Assert.Equal(times.Order(StringComparer.Ordinal), times);
             },
-            rules: SqlRules.Second
+            rules: RuleSets.Second
         );
 
     private static async Task<SkewedTime> StartAheadAsync(
@@ -483,7 +483,7 @@ public sealed class ClusterTests
                             Directory = Path.Combine(root, name),
                             Inline = true,
                             Time = world.Clock(world.World.Time),
-                            Rules = rules ?? SqlRules.Newest,
+                            Rules = rules ?? RuleSets.Newest,
                             Replication = replication,
                             TimeZone = zoneOf?.Invoke(name),
                         }

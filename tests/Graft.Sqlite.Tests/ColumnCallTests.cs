@@ -13,7 +13,7 @@ public sealed class ColumnCallTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[rules - 1],
+                Rules = RuleSets.All[rules - 1],
             }
         );
         await database.ExecuteAsync("CREATE VIRTUAL TABLE r USING rtree(id, x0, x1)");

@@ -11,7 +11,7 @@ public sealed class CommandSenderTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Third,
+                Rules = RuleSets.Third,
             }
         );
 

@@ -14,7 +14,7 @@ public sealed class CounterOverflowTests
         );
         using var hooks = new WriterHooks(
             connection,
-            SqlRules.Newest,
+            RuleSets.Newest,
             new TemporarySchema(null, isAllowed: false, null)
         );
         hooks.BeginEntry(seed: 1);

@@ -128,7 +128,7 @@ public sealed class DecimalFunctionTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 

@@ -101,7 +101,7 @@ public sealed class DeferredKeyTests
         TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[rules - 1],
+                Rules = RuleSets.All[rules - 1],
             }
         );
         Assert.Null((await SnapshotTests.LoadAsync(database, file.ToArray())).Refusal);

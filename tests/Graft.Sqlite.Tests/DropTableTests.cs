@@ -258,7 +258,7 @@ public sealed class DropTableTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Third,
+                Rules = RuleSets.Third,
             }
         );
         await SucceedAsync(database, Schema("ON DELETE CASCADE"));
@@ -279,7 +279,7 @@ public sealed class DropTableTests
             options with
             {
                 ForeignKeys = false,
-                Rules = SqlRules.All[rules - 1],
+                Rules = RuleSets.All[rules - 1],
             }
         );
         await SucceedAsync(database, Schema("ON DELETE CASCADE"));

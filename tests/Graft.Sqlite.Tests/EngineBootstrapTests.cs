@@ -5,13 +5,13 @@ namespace Graft.Sqlite.Tests;
 public sealed class EngineBootstrapTests
 {
     private readonly EngineBootstrap _bootstrap = new(
-        new Engines(new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest), directory: null)
+        new Engines(new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest), directory: null)
     );
 
     [Fact]
     public void A_mixed_cluster_starts_with_the_rule_set_of_its_oldest_node()
     {
-        Assert.Equal(SqlRules.Newest.Number, _bootstrap.FirstEngine.Rules.Number);
+        Assert.Equal(RuleSets.Newest.Number, _bootstrap.FirstEngine.Rules.Number);
 
         _bootstrap.MixedCluster = new MixedCluster(Size: 2, Format: 3);
 

@@ -15,7 +15,7 @@ public sealed class EngineChangeTests
 
     private static Fingerprint Unknown => new("0123456789abcdef0123456789abcdef", "SQLite 9.9.9");
 
-    private static Engine WithoutForeignKeys => new(SqliteLibrary.Load(null), foreignKeys: false, SqlRules.Newest);
+    private static Engine WithoutForeignKeys => new(SqliteLibrary.Load(null), foreignKeys: false, RuleSets.Newest);
 
     [Fact]
     public async Task A_new_engine_takes_effect_at_its_entry_and_survives_a_restart()
@@ -96,13 +96,13 @@ public sealed class EngineChangeTests
     {
         var disk = new SimulatedDisk(new SeededRandom(seed));
         Fingerprint next = (
-            isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest) : WithoutForeignKeys
+            isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest) : WithoutForeignKeys
         ).Fingerprint;
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
                 Disk = disk,
-                Rules = isOfRules ? SqlRules.First : SqlRules.Newest,
+                Rules = isOfRules ? RuleSets.First : RuleSets.Newest,
             }
         );
         await database.ExecuteAsync(
@@ -198,14 +198,14 @@ public sealed class EngineChangeTests
             {
                 Inline = false,
                 Library = OfTheSystem,
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string inForce = database.InForce;
         string engines = Path.Combine(Path.GetDirectoryName(database.Directory)!, "engines");
         File.Delete(Path.Combine(engines, $"{inForce}.library"));
-        await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
         Assert.False(File.Exists(Path.Combine(engines, $"{inForce}.library")));
 
         await database.ReopenAsync(static options => options with { Library = null });
@@ -252,7 +252,7 @@ public sealed class EngineChangeTests
     {
         try
         {
-            return new Engine(SqliteLibrary.Load(OfTheSystem), foreignKeys: true, SqlRules.Newest);
+            return new Engine(SqliteLibrary.Load(OfTheSystem), foreignKeys: true, RuleSets.Newest);
         }
         catch (SqliteLibraryException)
         {

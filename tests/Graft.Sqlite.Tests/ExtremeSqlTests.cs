@@ -94,7 +94,7 @@ public sealed class ExtremeSqlTests
         foreach (int seed in Seeds(150))
         {
             var draws = new ExtremeText(seed);
-            SqlRules rules = draws.Pick(SqlRules.All);
+            SqlRules rules = draws.Pick(RuleSets.All);
 
             // Rule set 3 is frozen, and doesn't limit the time that an estimate takes.
             int countMax = rules.Number == 3 ? 100 : 3_000;
@@ -189,7 +189,7 @@ public sealed class ExtremeSqlTests
     {
         byte[] sql = Encoding.UTF8.GetBytes(Nest(frame, 1, Nest(fragment, 10_000, inner)));
 
-        SqlCost cost = OnSmallStack(() => Measure(sql, SqlRules.Third));
+        SqlCost cost = OnSmallStack(() => Measure(sql, RuleSets.Third));
 
         Assert.Equal(0, cost.Depth);
         Assert.InRange(cost.Work, 1, SqlRequest.StepBudgetMax);
@@ -206,7 +206,7 @@ public sealed class ExtremeSqlTests
                 .Select(i => View($"v{i}", $"WITH {tables} c200 AS (SELECT * FROM v{i + 1}) SELECT * FROM c0")),
         ];
 
-        Assert.All(SqlRules.All, rules =>
+        Assert.All(RuleSets.All, rules =>
             Assert.Equal(
                 long.MaxValue,
                 OnSmallStack(() => new SchemaCosts(views, rules.ReadsAsSqlite, rules.BoundsEstimates).Worst)
@@ -257,7 +257,7 @@ public sealed class ExtremeSqlTests
             $"WITH c({Nest("a№,", 4_000)}z) AS (SELECT 1) SELECT 1 FROM {Nest("c,", 4_000)}c"
         );
 
-        Assert.Equal(SqlCost.Max, Measure(sql, SqlRules.Fourth).Work);
+        Assert.Equal(SqlCost.Max, Measure(sql, RuleSets.Fourth).Work);
     }
 
     [Theory]
@@ -274,9 +274,9 @@ public sealed class ExtremeSqlTests
         // The length of a name also has a cost.
         static long Surcharge(string name, SqlRules rules) => Work(name, rules) - Work(new('z', name.Length), rules);
 
-        Assert.True(Surcharge("sum", SqlRules.Fourth) > 0);
-        Assert.Equal(Surcharge("sum", SqlRules.Fourth), Surcharge(aggregate, SqlRules.Fourth));
-        Assert.Equal(0, Surcharge(aggregate, SqlRules.Third));
+        Assert.True(Surcharge("sum", RuleSets.Fourth) > 0);
+        Assert.Equal(Surcharge("sum", RuleSets.Fourth), Surcharge(aggregate, RuleSets.Fourth));
+        Assert.Equal(0, Surcharge(aggregate, RuleSets.Third));
     }
 
     [Fact]
@@ -286,8 +286,8 @@ public sealed class ExtremeSqlTests
         long Work(string name, SqlRules rules) =>
             Measure(Encoding.UTF8.GetBytes($"SELECT * FROM {name}"), rules, schema).Work;
 
-        Assert.Equal(Work("üa", SqlRules.Fourth), Work("üA", SqlRules.Fourth));
-        Assert.True(Work("üA", SqlRules.Third) < Work("üa", SqlRules.Third));
+        Assert.Equal(Work("üa", RuleSets.Fourth), Work("üA", RuleSets.Fourth));
+        Assert.True(Work("üA", RuleSets.Third) < Work("üa", RuleSets.Third));
     }
 
     [Theory]
@@ -299,7 +299,7 @@ public sealed class ExtremeSqlTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[set - 1],
+                Rules = RuleSets.All[set - 1],
                 Inline = false,
             }
         );

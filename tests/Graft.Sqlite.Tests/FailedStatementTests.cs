@@ -157,7 +157,7 @@ public sealed class FailedStatementTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         await database.ExecuteAsync(Schema);

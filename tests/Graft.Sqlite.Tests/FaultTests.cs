@@ -295,7 +295,7 @@ public sealed class FaultTests
 
         if (what == "another SQLite")
         {
-            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: false, SqlRules.Newest).Fingerprint;
+            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: false, RuleSets.Newest).Fingerprint;
             await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), next));
             return async () =>
                 Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);

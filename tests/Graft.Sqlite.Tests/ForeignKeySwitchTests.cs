@@ -171,7 +171,7 @@ public sealed class ForeignKeySwitchTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 

@@ -105,7 +105,7 @@ public sealed class ForeignKeyViolationTests
     [Fact]
     public async Task Rule_set_2_compares_only_violation_counts()
     {
-        await using TestDatabase database = await OpenAsync(rules: SqlRules.Second);
+        await using TestDatabase database = await OpenAsync(rules: RuleSets.Second);
 
         SqlAnswer swapped = await database.ExecuteAsync(
             "PRAGMA foreign_keys=OFF; UPDATE child SET parent=1 WHERE id=3; UPDATE child SET parent=99 WHERE id=2"
@@ -129,7 +129,7 @@ public sealed class ForeignKeyViolationTests
         TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = rules ?? SqlRules.Newest,
+                Rules = rules ?? RuleSets.Newest,
             }
         );
         Assert.Null((await SnapshotTests.LoadAsync(database, await BackupAsync(free))).Refusal);

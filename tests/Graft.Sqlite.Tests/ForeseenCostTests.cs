@@ -27,7 +27,7 @@ public sealed class ForeseenCostTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         await database.ExecuteAsync("CREATE TABLE t(a)");
@@ -49,11 +49,11 @@ public sealed class ForeseenCostTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         await database.ExecuteAsync("CREATE TABLE t(a)");
-        using TestTransaction transaction = await TestTransaction.BeginAsync(database, rules: SqlRules.Second);
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database, rules: RuleSets.Second);
         Assert.Equal("changed 1 last 1", transaction.Execute("INSERT INTO t VALUES (1)"));
 
         string answer = transaction.Execute(Hidden);
@@ -80,7 +80,7 @@ public sealed class ForeseenCostTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 

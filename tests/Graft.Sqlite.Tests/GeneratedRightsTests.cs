@@ -26,7 +26,7 @@ public sealed class GeneratedRightsTests
         var seen = new Tally();
         for (ulong seed = 1; seed <= count; seed++)
         {
-            await CompareAsync(seed, SqlRules.Newest, seen);
+            await CompareAsync(seed, RuleSets.Newest, seen);
         }
 
         Assert.True(seen.Differences.Count == 0, string.Join("\n\n", seen.Differences.Values.Take(5)));
@@ -45,7 +45,7 @@ public sealed class GeneratedRightsTests
         var seen = new Tally();
         for (ulong seed = 1; seed <= 20; seed++)
         {
-            await CompareAsync(seed, SqlRules.First, seen);
+            await CompareAsync(seed, RuleSets.First, seen);
         }
 
         foreach (
@@ -99,7 +99,7 @@ public sealed class GeneratedRightsTests
 
     // Rule set 1 also returns step counts, which leak information about every statement, so ignore them.
     private static string Describe(SqlAnswer answer, SqlRules rules) =>
-        $"{TestDatabase.Text(answer)}\n{(rules == SqlRules.First ? 0 : answer.Steps)} steps";
+        $"{TestDatabase.Text(answer)}\n{(rules == RuleSets.First ? 0 : answer.Steps)} steps";
 
     private static async Task<TestDatabase> MakeAsync(RightsDraws world, SqlRules rules, bool isWhole)
     {

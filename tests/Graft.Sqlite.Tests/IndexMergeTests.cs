@@ -65,7 +65,7 @@ public sealed class IndexMergeTests
     [MemberData(nameof(Scripts))]
     public async Task A_batch_with_index_merges_commits_under_every_rule_set(string[] texts)
     {
-        foreach (SqlRules rules in SqlRules.All)
+        foreach (SqlRules rules in RuleSets.All)
         {
             SqlRequest[] script = ScriptOf("fts3", texts, isOne: false);
             await using TestDatabase each = await TestDatabase.OpenAsync(options => options with { Rules = rules });

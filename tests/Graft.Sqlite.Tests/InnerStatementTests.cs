@@ -87,7 +87,7 @@ public sealed class InnerStatementTests
         long plain = (await database.ExecuteAsync("ALTER TABLE t ADD COLUMN b")).Steps;
         long priced = (await database.ExecuteAsync("ALTER TABLE t ADD COLUMN c CHECK(c>0)")).Steps;
 
-        int rows = 50_000 / SqlRules.Newest.StepsOfUpkeep;
+        int rows = 50_000 / RuleSets.Newest.StepsOfUpkeep;
         Assert.InRange(priced - plain, 3 * rows, 30 * rows);
     }
 

@@ -110,7 +110,7 @@ public sealed class InternalTableKeyTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[rules - 1],
+                Rules = RuleSets.All[rules - 1],
             }
         );
         await database.ExecuteAsync("CREATE TABLE t(a UNIQUE); CREATE TABLE c(a REFERENCES sqlite_master)");

@@ -159,7 +159,7 @@ public sealed class LargeValueTests
     [InlineData(4, false, "'ok'")]
     public async Task A_trigger_corrupts_only_a_large_index_under_old_rules(int number, bool isSmall, string verdict)
     {
-        SqlRules rules = SqlRules.All[number - 1];
+        SqlRules rules = RuleSets.All[number - 1];
         await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
         await database.ExecuteAsync(isSmall ? ScriptDraws.SchemaWithSmallFts4 : ScriptDraws.Schema);
 
@@ -313,7 +313,7 @@ public sealed class LargeValueTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         byte[] command = SqlWire.Encode(

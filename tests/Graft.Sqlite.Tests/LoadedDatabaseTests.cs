@@ -54,7 +54,7 @@ public sealed class LoadedDatabaseTests
         await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 
@@ -99,7 +99,7 @@ public sealed class LoadedDatabaseTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 
@@ -244,7 +244,7 @@ public sealed class LoadedDatabaseTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         string path = $"{TestDatabase.NewRoot()}.db";

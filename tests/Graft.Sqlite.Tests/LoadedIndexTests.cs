@@ -40,7 +40,7 @@ public sealed class LoadedIndexTests
     public async Task A_write_that_hits_a_mismatched_index_rebuilds_it(string built, string said)
     {
         byte[] file = Make(built, said);
-        foreach (SqlRules rules in new[] { SqlRules.First, SqlRules.Second })
+        foreach (SqlRules rules in new[] { RuleSets.First, RuleSets.Second })
         {
             await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
             Assert.Null((await SnapshotTests.LoadAsync(database, file)).Refusal);
@@ -121,7 +121,7 @@ public sealed class LoadedIndexTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         if ((await SnapshotTests.LoadAsync(database, file)).Refusal is null)
@@ -159,7 +159,7 @@ public sealed class LoadedIndexTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         using var unfit = new MemoryStream(Make("CREATE INDEX i ON t(a)", "CREATE INDEX i ON t(a COLLATE NOCASE)"));
@@ -249,7 +249,7 @@ public sealed class LoadedIndexTests
         TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         Assert.Null((await SnapshotTests.LoadAsync(database, file)).Refusal);

@@ -122,7 +122,7 @@ public sealed class LoadedTextTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         UInt128 before = await database.DigestAsync();

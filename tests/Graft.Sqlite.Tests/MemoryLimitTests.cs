@@ -16,14 +16,14 @@ public sealed class MemoryLimitTests
         $"CREATE VIRTUAL TABLE f USING fts4({string.Join(',', Enumerable.Range(0, 100).Select(static i => $"c{i}"))});"
         + "INSERT INTO f(c0) VALUES ('a b c d e f g h i j'); CREATE TABLE t(a)";
 
-    public static TheoryData<int> Sets => [.. SqlRules.All.Select(static rules => rules.Number)];
+    public static TheoryData<int> Sets => [.. RuleSets.All.Select(static rules => rules.Number)];
 
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Sets))]
     public async Task An_oversized_allocation_fails_the_write_without_halting_the_node(int number)
     {
-        SqlRules rules = SqlRules.All.Single(rules => rules.Number == number);
+        SqlRules rules = RuleSets.All.Single(rules => rules.Number == number);
         await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
         await database.ExecuteAsync(Index);
 

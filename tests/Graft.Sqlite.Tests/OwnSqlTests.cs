@@ -72,8 +72,8 @@ public sealed class OwnSqlTests
         await database.ExecuteAsync($"{Cities}; CREATE TABLE pragma_foreign_key_list(a)");
         if (rules == 4)
         {
-            await database.ReopenAsync(static options => options with { Rules = SqlRules.Fourth });
-            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Fourth).Fingerprint;
+            await database.ReopenAsync(static options => options with { Rules = RuleSets.Fourth });
+            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Fourth).Fingerprint;
             await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), next));
             Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
         }
@@ -123,5 +123,5 @@ public sealed class OwnSqlTests
     }
 
     private static Task<TestDatabase> OpenAsync(int rules) =>
-        TestDatabase.OpenAsync(options => options with { Rules = SqlRules.All[rules - 1] });
+        TestDatabase.OpenAsync(options => options with { Rules = RuleSets.All[rules - 1] });
 }

@@ -101,8 +101,8 @@ public sealed class ProcessStateTests
             var cases = new TheoryData<string, int>();
             foreach (string history in Histories.Keys)
             {
-                cases.Add(history, SqlRules.Third.Number);
-                cases.Add(history, SqlRules.Newest.Number);
+                cases.Add(history, RuleSets.Third.Number);
+                cases.Add(history, RuleSets.Newest.Number);
             }
 
             return cases;
@@ -114,8 +114,8 @@ public sealed class ProcessStateTests
     [MemberData(nameof(Cases))]
     public async Task A_restarted_node_returns_the_same_results_and_step_counts_as_a_warm_one(string history, int rules)
     {
-        await using TestDatabase warm = await OpenAsync(SqlRules.All[rules - 1]);
-        await using TestDatabase restarted = await OpenAsync(SqlRules.All[rules - 1]);
+        await using TestDatabase warm = await OpenAsync(RuleSets.All[rules - 1]);
+        await using TestDatabase restarted = await OpenAsync(RuleSets.All[rules - 1]);
         string[][] requests = Histories[history];
 
         foreach (string[] statements in requests.Concat(requests.Skip(1)))
@@ -139,7 +139,7 @@ public sealed class ProcessStateTests
     [InlineData(true)]
     public async Task Replaying_rule_set_3_keeps_a_write_that_a_warm_node_acknowledged(bool hasLongString)
     {
-        await using TestDatabase database = await OpenAsync(SqlRules.Third);
+        await using TestDatabase database = await OpenAsync(RuleSets.Third);
         await database.ExecuteAsync(Documents);
         SqlRequest request = Request(
             hasLongString ? $"SELECT length(\"{Long}\") AS n" : OverflowThenFail,
@@ -156,8 +156,8 @@ public sealed class ProcessStateTests
     public async Task A_locale_in_a_column_default_is_an_error_from_rule_set_4_on()
     {
         const string Table = "CREATE TABLE t(a, b DEFAULT (fts5_locale('en', 'x')))";
-        await using TestDatabase third = await OpenAsync(SqlRules.Third);
-        await using TestDatabase fourth = await OpenAsync(SqlRules.Fourth);
+        await using TestDatabase third = await OpenAsync(RuleSets.Third);
+        await using TestDatabase fourth = await OpenAsync(RuleSets.Fourth);
 
         SqlAnswer accepted = await third.ExecuteAsync($"{Table}; INSERT INTO t(a) VALUES (1)");
         SqlAnswer rejected = await fourth.ExecuteAsync($"{Table}; INSERT INTO t(a) VALUES (1)");
@@ -171,7 +171,7 @@ public sealed class ProcessStateTests
     [Fact]
     public async Task The_error_for_a_malformed_command_does_not_depend_on_the_culture()
     {
-        await using TestDatabase database = await OpenAsync(SqlRules.Newest);
+        await using TestDatabase database = await OpenAsync(RuleSets.Newest);
         byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.Transaction, 0, .. new byte[16], 1, 0];
         BinaryPrimitives.WriteInt64LittleEndian(command.AsSpan(3), long.MinValue);
         var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();

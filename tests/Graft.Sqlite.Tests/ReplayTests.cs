@@ -75,7 +75,7 @@ public sealed class ReplayTests
             _clock = new SkewedTime(world.World.Time, TimeSpan.FromMinutes(1));
             world.Clock = _ => _clock;
             world.Around = (name, _) =>
-                _machines[name] = Open(name, _updated.Contains(name) ? SqlRules.Newest : SqlRules.Second);
+                _machines[name] = Open(name, _updated.Contains(name) ? RuleSets.Newest : RuleSets.Second);
         }
 
         internal async Task PlayAsync()
@@ -127,7 +127,7 @@ public sealed class ReplayTests
             {
                 string name = $"replay-{index}";
                 var options = new ReplayOptions { Through = index };
-                await using (LogReplay replay = await _copy.ReplayAsync(Open(name, SqlRules.Newest), context, options))
+                await using (LogReplay replay = await _copy.ReplayAsync(Open(name, RuleSets.Newest), context, options))
                 {
                     Assert.Equal(index, replay.Applied.Index);
                 }

@@ -177,7 +177,7 @@ public sealed class RollingChangeTests
                         Replication = mode,
                         Time = world.World.Time,
                         ForeignKeys = _isOfRules || !_isNew.GetValueOrDefault(name),
-                        Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? SqlRules.First : SqlRules.Newest,
+                        Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? RuleSets.First : RuleSets.Newest,
                     }
                 );
         }

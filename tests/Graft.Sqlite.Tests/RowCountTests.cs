@@ -143,7 +143,7 @@ public sealed class RowCountTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
 

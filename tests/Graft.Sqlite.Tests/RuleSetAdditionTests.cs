@@ -10,8 +10,8 @@ public sealed class RuleSetAdditionTests
         string[] early = ["", "legacy_alter_table writable_schema", "recursive_triggers", ""];
         SqliteLibrary library = SqliteLibrary.Load(null);
 
-        Assert.Equal(early, SqlRules.All.Take(early.Length).Select(static rules => rules.Additions));
-        Assert.All(SqlRules.All.Skip(early.Length), rules =>
+        Assert.Equal(early, RuleSets.All.Take(early.Length).Select(static rules => rules.Additions));
+        Assert.All(RuleSets.All.Skip(early.Length), rules =>
             Assert.Matches($"Additions = {rules.Additions}(,| }})", rules.NameFor(library))
         );
     }

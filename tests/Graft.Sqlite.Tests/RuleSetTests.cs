@@ -24,7 +24,7 @@ public sealed class RuleSetTests
     public async Task ANewClusterBeginsWithTheNewestSetAsync()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Equal(FingerprintOf(SqlRules.Newest).Value, database.InForce);
+        Assert.Equal(FingerprintOf(RuleSets.Newest).Value, database.InForce);
     }
 
     /// <summary>The files come from a stopped first-release node. Its last writes are only in the WAL.</summary>
@@ -53,7 +53,7 @@ public sealed class RuleSetTests
             StringComparison.Ordinal
         );
 
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
 
         Assert.EndsWith(
             "state-0000000000000001.db",
@@ -83,7 +83,7 @@ public sealed class RuleSetTests
             database.Machine.LibraryVersion == "3.53.4",
             "The files were computed with another SQLite, of which a node would have kept a copy."
         );
-        Assert.Equal(FingerprintOf(SqlRules.Second).Value, database.InForce);
+        Assert.Equal(FingerprintOf(RuleSets.Second).Value, database.InForce);
         const string Rows = "SELECT id, name, drawn, since FROM people";
         const string Written =
             "1|'Ada'|-7738567744602590282|'2026-12-22 12:54:21'\n"
@@ -91,9 +91,9 @@ public sealed class RuleSetTests
             + "3|'Edsger'|-3647613133309016522|'2026-12-22 12:54:22'";
         Assert.Equal(Written, await database.RowsAsync(Rows));
 
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
 
-        Assert.Equal(FingerprintOf(SqlRules.Newest).Value, database.InForce);
+        Assert.Equal(FingerprintOf(RuleSets.Newest).Value, database.InForce);
         Assert.Null((await database.ExecuteAsync("INSERT INTO people(name) VALUES ('Barbara')")).FirstFailure);
         await database.ReopenAsync();
         Assert.StartsWith(Written + "\n4|'Barbara'", await database.RowsAsync(Rows), StringComparison.Ordinal);
@@ -108,7 +108,7 @@ public sealed class RuleSetTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
 
-        Assert.Null((await database.AgreeAsync(SqlCommandCodec.Encode(FingerprintOf(SqlRules.First)))).Refusal);
+        Assert.Null((await database.AgreeAsync(SqlCommandCodec.Encode(FingerprintOf(RuleSets.First)))).Refusal);
         await database.ExecuteAsync(Gifts);
 
         Assert.Contains(
@@ -122,7 +122,7 @@ public sealed class RuleSetTests
             Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")),
             StringComparison.Ordinal
         );
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")).FirstFailure);
     }
 
@@ -135,14 +135,14 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await database.ExecuteAsync(Gifts);
         byte[] earlier = await database.ImageAsync();
-        await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
         Assert.NotNull((await database.ExecuteAsync("INSERT INTO gifts_content VALUES (1)")).FirstFailure);
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES (1)")).FirstFailure);
         byte[] later = await database.ImageAsync();
 
@@ -158,7 +158,7 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
                 Inline = false,
             }
         );
@@ -174,7 +174,7 @@ public sealed class RuleSetTests
             .GetAsyncEnumerator(TestContext.Current.CancellationToken);
         Assert.True(await pieces.MoveNextAsync());
 
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
         await database.ExecuteAsync("DELETE FROM t");
 
         int rows = 0;
@@ -192,7 +192,7 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         var later = new Fingerprint(
             "0123456789abcdef0123456789abcdef",
-            $"SQLite {database.Machine.LibraryVersion}, {RuleSetLabel.Of(SqlRules.Newest.Number + 1)}, foreign keys "
+            $"SQLite {database.Machine.LibraryVersion}, {RuleSetLabel.Of(RuleSets.Newest.Number + 1)}, foreign keys "
                 + "enforced, fingerprint 01234567"
         );
 
@@ -201,8 +201,8 @@ public sealed class RuleSetTests
         );
 
         Assert.Contains(
-            $"{RuleSetLabel.Of(SqlRules.Newest.Number + 1)}, but this release supports only versions up to "
-                + $"{SqlRules.Newest.Number}",
+            $"{RuleSetLabel.Of(RuleSets.Newest.Number + 1)}, but this release supports only versions up to "
+                + $"{RuleSets.Newest.Number}",
             halted.Message,
             StringComparison.Ordinal
         );
@@ -222,7 +222,7 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await database.ExecuteAsync(
@@ -234,7 +234,7 @@ public sealed class RuleSetTests
         );
 
         Assert.Contains(why, Failure(await database.ExecuteAsync(sql)), StringComparison.Ordinal);
-        Assert.Null((await ChangeAsync(database, SqlRules.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
         Assert.Null((await database.ExecuteAsync(sql)).FirstFailure);
     }
 
@@ -249,13 +249,13 @@ public sealed class RuleSetTests
         await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         foreach (TestDatabase database in new[] { first, second })
@@ -286,13 +286,13 @@ public sealed class RuleSetTests
         await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         const string Housing =
@@ -332,13 +332,13 @@ public sealed class RuleSetTests
         await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         string row = $"INSERT INTO t VALUES (json_object({List(500, static i => $"'k{i}', json_array({i})")}))";
@@ -412,15 +412,15 @@ public sealed class RuleSetTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         await database.ExecuteAsync(
             "CREATE TABLE t(a); CREATE INDEX ta ON t(substr(printf('%.3c', a), 2)); INSERT INTO t VALUES ('x')"
         );
-        await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
 
-        SqlAnswer changed = await ChangeAsync(database, SqlRules.Newest);
+        SqlAnswer changed = await ChangeAsync(database, RuleSets.Newest);
 
         Assert.Null(changed.Refusal);
     }

@@ -100,14 +100,14 @@ public sealed class RulesTests
         ("a budget spent", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT sum(i) FROM n"),
     ];
 
-    public static TheoryData<int> Sets => [.. SqlRules.All.Select(static rules => rules.Number)];
+    public static TheoryData<int> Sets => [.. RuleSets.All.Select(static rules => rules.Number)];
 
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Sets))]
     public async Task ASetOfRulesThatIsReleasedNeverChangesAsync(int number)
     {
-        SqlRules rules = SqlRules.All.Single(rules => rules.Number == number);
+        SqlRules rules = RuleSets.All.Single(rules => rules.Number == number);
         bool isReleased = rules.ReleasedAs is not null;
         SqliteLibrary library = SqliteLibrary.Load(null);
         string name = isReleased
@@ -189,7 +189,7 @@ public sealed class RulesTests
                 && RuntimeInformation.ProcessArchitecture == Architecture.X64,
             "The number is of another library."
         );
-        SqlRules rules = SqlRules.All.Single(rules => rules.Number == number);
+        SqlRules rules = RuleSets.All.Single(rules => rules.Number == number);
         Assert.Equal(fingerprint, FingerprintProbe.Of(library, foreignKeys: true, rules).Value);
     }
 

@@ -23,7 +23,7 @@ public sealed class SpoiledIndexTests
             "INSERT INTO f(rowid, a) VALUES (6, 'six'); INSERT INTO t VALUES (1); SELECT 1",
             "BEGIN; INSERT INTO f(rowid, a) VALUES (7, 'seven'); COMMIT",
         ];
-        foreach (SqlRules rules in SqlRules.All)
+        foreach (SqlRules rules in RuleSets.All)
         {
             await using TestDatabase database = await LoadAsync(module, spoil, rules);
 
@@ -49,7 +49,7 @@ public sealed class SpoiledIndexTests
     [InlineData("DELETE FROM f_data WHERE id=10")]
     public async Task A_corrupt_index_can_be_rebuilt(string spoil)
     {
-        await using TestDatabase database = await LoadAsync(Five, spoil, SqlRules.Newest);
+        await using TestDatabase database = await LoadAsync(Five, spoil, RuleSets.Newest);
         await database.ExecuteAsync("INSERT INTO t VALUES ('words')");
 
         Assert.Null((await database.ExecuteAsync("INSERT INTO f(f) VALUES ('rebuild')")).FirstFailure);

@@ -24,7 +24,7 @@ public sealed class SqlErrorsTests
     [InlineData(4, "e29700b13347275d")]
     public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
     {
-        SqlErrors errors = SqlErrors.For(SqlRules.All[set - 1]);
+        SqlErrors errors = SqlErrors.For(RuleSets.All[set - 1]);
         IEnumerable<string> texts = Messages
             .Select(method => (string)method.Invoke(errors, [.. method.GetParameters().Select(Argument)])!)
             .Concat([
@@ -78,7 +78,7 @@ public sealed class SqlErrorsTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[set - 1],
+                Rules = RuleSets.All[set - 1],
             }
         );
 
@@ -94,7 +94,7 @@ public sealed class SqlErrorsTests
     [InlineData(4)]
     public void The_table_of_a_conflict_is_found_in_either_wording(int set)
     {
-        SqlErrors errors = SqlErrors.For(SqlRules.All[set - 1]);
+        SqlErrors errors = SqlErrors.For(RuleSets.All[set - 1]);
         string[] calls = ["SELECT * FROM person", "UPDATE todo SET done=1"];
 
         Assert.Equal("note", ConflictTable.Find(errors.RowIdConflict("note"), calls));

@@ -222,7 +222,7 @@ public sealed class SqliteDialectTests
         await using TestDatabase old = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         Assert.Equal(

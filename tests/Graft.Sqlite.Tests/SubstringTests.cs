@@ -105,7 +105,7 @@ public sealed class SubstringTests
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Second,
+                Rules = RuleSets.Second,
             }
         );
         await database.ExecuteAsync(
@@ -113,7 +113,7 @@ public sealed class SubstringTests
         );
         Assert.NotEqual("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
 
-        Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Third).Fingerprint;
+        Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Third).Fingerprint;
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), next));
         Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
 

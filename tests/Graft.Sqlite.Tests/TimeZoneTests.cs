@@ -148,7 +148,7 @@ public sealed class TimeZoneTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
                 TimeZone = berlin,
             }
         );
@@ -159,7 +159,7 @@ public sealed class TimeZoneTests
         Assert.Equal("Expected a command of a kind from 1 to 11, found kind 15.", refusal?.Message);
         await database.CommitAsync();
 
-        var newest = FingerprintProbe.Of(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
+        var newest = FingerprintProbe.Of(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest);
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, newest));
         Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, newest))).Refusal);
 

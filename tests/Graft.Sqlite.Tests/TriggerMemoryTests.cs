@@ -23,7 +23,7 @@ public sealed class TriggerMemoryTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[rules - 1],
+                Rules = RuleSets.All[rules - 1],
             }
         );
         await database.ExecuteAsync(Countdown);

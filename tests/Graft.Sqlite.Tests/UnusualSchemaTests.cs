@@ -68,7 +68,7 @@ public sealed class UnusualSchemaTests
     }
 
     private static Task<TestDatabase> OpenAsync(int rules) =>
-        TestDatabase.OpenAsync(options => options with { Rules = SqlRules.All[rules - 1] });
+        TestDatabase.OpenAsync(options => options with { Rules = RuleSets.All[rules - 1] });
 
     private static async Task<byte[]> BackupAsync(TestDatabase database)
     {

@@ -14,7 +14,7 @@ public sealed class VectorReplicationTests
         await using TestDatabase third = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.Third,
+                Rules = RuleSets.Third,
             }
         );
 

@@ -423,7 +423,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Address = Address,
             Join = [.. node.Join],
             ShouldBootstrap = node.Found,
-            Format = (byte)SqlRules.Newest.Number,
+            Format = (byte)RuleSets.Newest.Number,
             LogProgress = text => Write(Log.WaitsForStartup, text),
         };
         Volatile.Write(ref _bootstrap, coordinator);

@@ -367,7 +367,7 @@ internal sealed class EffectsReplica : IReplica
         _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
 
         // Until the cluster has agreed on rule set 5, this node may be rolled back to release 0.3.0.
-        if (config.InForce is not null && _canExecute && engine.Rules.Number >= SqlRules.Fifth.Number)
+        if (config.InForce is not null && _canExecute && engine.Rules.Number >= RuleSets.Fifth.Number)
         {
             _store.UpgradeFormat();
         }

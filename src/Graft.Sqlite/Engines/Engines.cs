@@ -19,7 +19,7 @@ internal sealed class Engines(Engine own, string? directory, bool followsForeign
     // All combinations of settings that form an engine with a given library.
     private static readonly (bool ForeignKeys, SqlRules Rules)[] Settings =
     [
-        .. SqlRules.All.Reverse().SelectMany(static rules => new[] { (true, rules), (false, rules) }),
+        .. RuleSets.All.Reverse().SelectMany(static rules => new[] { (true, rules), (false, rules) }),
     ];
 
     private volatile Engine _own = own;

@@ -56,7 +56,7 @@ internal static class FingerprintProbe
         }
 
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()));
-        string set = rules == SqlRules.First ? "" : $", {RuleSetLabel.Of(rules.Number)}";
+        string set = rules == RuleSets.First ? "" : $", {RuleSetLabel.Of(rules.Number)}";
         string keys = foreignKeys ? Fingerprint.KeysEnforced : Fingerprint.KeysNotEnforced;
         return new Fingerprint(
             Convert.ToHexStringLower(hash.AsSpan(0, hash.Length / 2)),
@@ -71,7 +71,7 @@ internal static class FingerprintProbe
     internal static string Normalize(string option, SqlRules rules) =>
         option switch
         {
-            _ when rules.Number < SqlRules.Fifth.Number => option,
+            _ when rules.Number < RuleSets.Fifth.Number => option,
             "ATOMIC_INTRINSICS=0" => "ATOMIC_INTRINSICS=1",
             "MUTEX_W32" => "MUTEX_PTHREADS",
             _ => option,

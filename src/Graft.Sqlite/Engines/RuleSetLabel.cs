@@ -25,6 +25,6 @@ internal static class RuleSetLabel
             out int number
         )
             ? number
-            : SqlRules.First.Number;
+            : RuleSets.First.Number;
     }
 }

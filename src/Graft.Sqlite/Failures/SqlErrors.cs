@@ -28,7 +28,7 @@ internal partial class SqlErrors
     internal static SqlErrors For(SqlRules rules) =>
         rules.ExplainsResultLimit ? FifthSqlErrors.Instance
         : rules.HasStandardErrors ? Standard
-        : rules.Number == SqlRules.First.Number ? ReleasedSqlErrors.First
+        : rules.Number == RuleSets.First.Number ? ReleasedSqlErrors.First
         : ReleasedSqlErrors.SecondAndThird;
 
     /// <summary>The command that switches to effects replication was applied as an ordinary command.</summary>

@@ -152,7 +152,7 @@ public sealed class DatabaseFile : IDisposable
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
     public string? FindFault() =>
-        Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", imported: SqlRules.Newest));
+        Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", imported: RuleSets.Newest));
 
     /// <summary>
     /// Returns the error with which nodes of this release would reject the file in
@@ -160,7 +160,7 @@ public sealed class DatabaseFile : IDisposable
     /// although a load first tries to rebuild them.
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
-    public string? FindRefusal() => Wrap(() => LoadedDatabase.Refuse(_connection, SqlRules.Newest));
+    public string? FindRefusal() => Wrap(() => LoadedDatabase.Refuse(_connection, RuleSets.Newest));
 
     /// <summary>
     /// Returns descriptions of the foreign key violations. Violations don't prevent nodes from loading the database.
@@ -219,7 +219,7 @@ public sealed class DatabaseFile : IDisposable
             try
             {
                 LibsqlIndexes.ConvertAndShrink(copy);
-                IndexRepair.FindReason(copy, SqlRules.Newest, SqlErrors.Standard, builds: true, out _);
+                IndexRepair.FindReason(copy, RuleSets.Newest, SqlErrors.Standard, builds: true, out _);
             }
             catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
             {

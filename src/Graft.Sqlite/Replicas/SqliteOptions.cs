@@ -124,7 +124,7 @@ public sealed record SqliteOptions
     internal Action? InjectSettingsFault { get; init; }
 
     /// <summary>The rule set that this node offers. Tests set an older one to emulate an earlier release.</summary>
-    internal SqlRules Rules { get; init; } = SqlRules.Newest;
+    internal SqlRules Rules { get; init; } = RuleSets.Newest;
 
     /// <summary>
     /// Whether to maintain <see cref="SqliteStateMachine.IsRebuilding"/>. The owner must then call

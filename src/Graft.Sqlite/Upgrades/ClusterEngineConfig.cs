@@ -271,9 +271,9 @@ internal sealed class ClusterEngineConfig(Engines engines)
     {
         int rules = RuleSetLabel.NumberIn(needed.Description);
         return new SqliteLibraryException(
-            rules > SqlRules.Newest.Number
+            rules > RuleSets.Newest.Number
                 ? $"{prefix} {needed.Description}. This requires {RuleSetLabel.Of(rules)}, but this release "
-                    + $"supports only versions up to {SqlRules.Newest.Number}, so this node has stopped "
+                    + $"supports only versions up to {RuleSets.Newest.Number}, so this node has stopped "
                     + "applying entries."
                     + " Upgrade this node to the release that the other nodes run, and restart it. "
                     + "The node will resume where it stopped."

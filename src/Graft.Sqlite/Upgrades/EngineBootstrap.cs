@@ -13,7 +13,7 @@ internal sealed class EngineBootstrap(Engines engines)
     /// </summary>
     internal MixedCluster? MixedCluster { get; set; }
 
-    internal SqlRules FirstRules => MixedCluster is { } mixed ? SqlRules.All[mixed.Format - 1] : engines.Own.Rules;
+    internal SqlRules FirstRules => MixedCluster is { } mixed ? RuleSets.All[mixed.Format - 1] : engines.Own.Rules;
 
     internal Engine FirstEngine =>
         engines.Own is var own && MixedCluster is not null ? new Engine(own.Library, own.ForeignKeys, FirstRules) : own;

@@ -11,7 +11,7 @@ namespace Graft.Archive.Tests;
 internal sealed partial class LedgerArchive : IDisposable
 {
     private static readonly Lazy<byte[]> Agreement = new(static () =>
-        SqlCommandCodec.Encode(new Engine(SqliteLibrary.Load(null), true, SqlRules.Newest).Fingerprint)
+        SqlCommandCodec.Encode(new Engine(SqliteLibrary.Load(null), true, RuleSets.Newest).Fingerprint)
     );
 
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-ledger-").FullName;

@@ -96,7 +96,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     /// <summary>Appends the switch to effects replication.</summary>
     internal void Switch(bool isNewCluster)
     {
-        Fingerprint engine = new Engine(SqliteLibrary.Load(null), true, SqlRules.Newest).Fingerprint;
+        Fingerprint engine = new Engine(SqliteLibrary.Load(null), true, RuleSets.Newest).Fingerprint;
         byte[] command = SqlCommandCodec.EncodeSwitch(engine, isNewCluster);
         var final = new EffectsEncoder(new(Term, 1), default, default, 0, default, command, false, 1 << 20);
         byte[] payload = new byte[final.SizeOf(0)];

@@ -136,7 +136,7 @@ public sealed class ExpensiveWriteSchedulerTests
         byte[] command = TransactionCodec.Encode(head, []);
 
         Assert.Throws<SqlFormatException>(() =>
-            TransactionCodec.Read(command.AsMemory(2), out _, allowsCheap: SqlRules.Fourth.MarksCheapCommits)
+            TransactionCodec.Read(command.AsMemory(2), out _, allowsCheap: RuleSets.Fourth.MarksCheapCommits)
         );
     }
 

@@ -15,12 +15,12 @@ public sealed class EffectsOnlyCommandsTests
         byte[] truncated = [0xFF];
 
         Assert.All(kinds, kind =>
-            Assert.Throws<SqlFormatException>(() => EffectsOnlyCommands.WhyNot(kind, truncated, SqlRules.Newest))
+            Assert.Throws<SqlFormatException>(() => EffectsOnlyCommands.WhyNot(kind, truncated, RuleSets.Newest))
         );
         Assert.Equal(
             ChangeErrors.NeedsEffects,
-            EffectsOnlyCommands.WhyNot(SqlCommandKind.ChangeRetention, default, SqlRules.Newest)
+            EffectsOnlyCommands.WhyNot(SqlCommandKind.ChangeRetention, default, RuleSets.Newest)
         );
-        Assert.Null(EffectsOnlyCommands.WhyNot(SqlCommandKind.Statements, truncated, SqlRules.Newest));
+        Assert.Null(EffectsOnlyCommands.WhyNot(SqlCommandKind.Statements, truncated, RuleSets.Newest));
     }
 }

@@ -43,7 +43,7 @@ public sealed class ChangeSchemaTests
     [InlineData(5, true, "Schema t; Reset t; Commit")]
     public async Task The_records_of_a_rename_depend_on_the_rule_set(int rules, bool isLegacy, string items)
     {
-        await using TestDatabase database = await ChangeTesting.OpenAsync(rules: SqlRules.All[rules - 1]);
+        await using TestDatabase database = await ChangeTesting.OpenAsync(rules: RuleSets.All[rules - 1]);
         await database.WriteAsync("CREATE TABLE t(a)");
         await using ChangeSubscription stream = await database.SubscribeAsync("t");
 

@@ -65,11 +65,11 @@ public sealed class StateValidationTests
 
     [Fact]
     [Trait(TestReplication.Trait, TestReplication.Effects)]
-    public Task Rule_set_4_ignores_the_state_and_returns_none() => AssertIgnoredAsync(SqlRules.Fourth);
+    public Task Rule_set_4_ignores_the_state_and_returns_none() => AssertIgnoredAsync(RuleSets.Fourth);
 
     [Fact]
     [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public Task Statement_replication_ignores_the_state_and_returns_none() => AssertIgnoredAsync(SqlRules.Newest);
+    public Task Statement_replication_ignores_the_state_and_returns_none() => AssertIgnoredAsync(RuleSets.Newest);
 
     private static async Task AssertIgnoredAsync(SqlRules rules)
     {

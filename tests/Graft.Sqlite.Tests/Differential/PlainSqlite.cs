@@ -22,7 +22,7 @@ internal sealed class PlainSqlite : IDisposable
     {
         File.WriteAllBytes(DatabasePath, file ?? []);
         _factory = new ConnectionFactory(
-            new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest),
+            new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest),
             _directory
         );
         _session = new WriterSession(_factory.OpenWriter(DatabasePath), _factory);

@@ -52,7 +52,7 @@ public sealed class SwitchCommandTests
         string message
     )
     {
-        SqlRules rules = flaw == "older rules" ? SqlRules.Third : SqlRules.Newest;
+        SqlRules rules = flaw == "older rules" ? RuleSets.Third : RuleSets.Newest;
         await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
         byte[] command = database.Machine.SwitchCommand(onlyIfNew: flaw == "existing cluster");
         if (flaw == "no administrator")

@@ -15,7 +15,7 @@ internal sealed class ForkedDatabase : IDisposable
     /// <param name="bytesMax">The maximum number of bytes retained for forks.</param>
     internal ForkedDatabase(IDisk? disk = null, long bytesMax = 1 << 30)
     {
-        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
+        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest);
         _factory = new ConnectionFactory(
             engine,
             _directory,

@@ -116,7 +116,7 @@ public sealed class BatchTests
         bool changesEstimates
     )
     {
-        foreach (SqlRules rules in SqlRules.All)
+        foreach (SqlRules rules in RuleSets.All)
         {
             await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
 

@@ -151,7 +151,7 @@ public sealed class DivergenceTests
             ),
         ];
         string[] all = [.. texts, Tree, string.Join("; ", [.. texts, Tree, "INSERT INTO ffts4 VALUES ('more')"])];
-        foreach ((SqlRules rules, string made) in SqlRules.All.SelectMany(_ => all, ValueTuple.Create))
+        foreach ((SqlRules rules, string made) in RuleSets.All.SelectMany(_ => all, ValueTuple.Create))
         {
             await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
             await database.ExecuteAsync("CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1)");

@@ -22,7 +22,7 @@ internal sealed class PagedDatabase : IDisposable
         IDisk? otherFiles = null
     )
     {
-        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, SqlRules.Newest);
+        var engine = new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest);
         IVfs? disk = isOnDisk ? null : new DiskVfs(engine.Library, otherFiles ?? new MemoryDisk(), new VirtualTime());
         Files = new ConnectionFactory(engine, Directory, disk);
         _scratch = new PageScratch(Files, new TemporaryBudget(scratchBytes, space: null));

@@ -26,12 +26,12 @@ public sealed class DecidedCommands
         string rulesFile = Path.Join(Path.GetDirectoryName(path), "rule-set");
         if (!File.Exists(rulesFile))
         {
-            string newest = SqlRules.Newest.Number.ToString(CultureInfo.InvariantCulture);
+            string newest = RuleSets.Newest.Number.ToString(CultureInfo.InvariantCulture);
             await File.WriteAllTextAsync(rulesFile, newest, cancellation);
         }
 
         int number = int.Parse(await File.ReadAllTextAsync(rulesFile, cancellation), CultureInfo.InvariantCulture);
-        SqlRules rules = SqlRules.All.Single(each => each.Number == number);
+        SqlRules rules = RuleSets.All.Single(each => each.Number == number);
         TestDatabase? database = null;
         await using StreamWriter decided = File.CreateText(path + ".decided");
         foreach (string line in await File.ReadAllLinesAsync(path, cancellation))

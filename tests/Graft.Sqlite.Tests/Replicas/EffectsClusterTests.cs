@@ -144,7 +144,7 @@ public sealed class EffectsClusterTests
         Play(ReplicationMode.Statements, async cluster =>
         {
             cluster.Change = (name, options) =>
-                obstacle == "old" ? options with { Rules = SqlRules.Third }
+                obstacle == "old" ? options with { Rules = RuleSets.Third }
                 : (obstacle, name) is ("full", "c") ? options with { FreeBytes = static () => (48 << 20) + 4096 }
                 : options;
             await cluster.World.StartThreeAsync();
@@ -220,7 +220,7 @@ public sealed class EffectsClusterTests
         ReplicationMode mode
     ) => Play(ReplicationMode.Effects, async cluster =>
         {
-            cluster.Change = (name, options) => name == "b" ? options with { Rules = SqlRules.All[set - 1] } : options;
+            cluster.Change = (name, options) => name == "b" ? options with { Rules = RuleSets.All[set - 1] } : options;
             await cluster.World.StartAsync("a");
             SqliteDatabase founder = cluster["a"];
             founder.Machine.Bootstrap.MixedCluster = new MixedCluster(2, set);

@@ -11,12 +11,12 @@ public sealed class JournalSizeTests
         await using TestDatabase database = await TestDatabase.OpenAsync(options =>
             options with
             {
-                Rules = SqlRules.All[ruleSet - 1],
+                Rules = RuleSets.All[ruleSet - 1],
                 Inline = true,
             }
         );
         await database.ExecuteAsync("CREATE TABLE t(a)");
-        await database.ReopenAsync(static options => options with { Rules = SqlRules.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
         await database.ImageAsync();
         long before = database.Machine.WalBytes;
 

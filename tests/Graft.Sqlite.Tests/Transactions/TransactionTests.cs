@@ -508,7 +508,7 @@ public sealed class TransactionTests
         await using TestDatabase old = await TestDatabase.OpenAsync(static options =>
             options with
             {
-                Rules = SqlRules.First,
+                Rules = RuleSets.First,
             }
         );
         Assert.StartsWith(

@@ -253,7 +253,7 @@ public sealed class UndoPlannerTests
             + "UPDATE list SET place = 3 + place;";
         const string Later = "INSERT INTO orders(buyer) VALUES ('eve'); UPDATE c SET n = 9 WHERE id = 2;";
         using UndoneWrite undone = UndoneWrite.Of(Schema, Write, Later);
-        await using TestDatabase node = await TestDatabase.OpenAsync(o => o with { Rules = SqlRules.All[rules - 1] });
+        await using TestDatabase node = await TestDatabase.OpenAsync(o => o with { Rules = RuleSets.All[rules - 1] });
         Assert.Null((await node.ExecuteAsync(Schema + Write + Later)).FirstFailure);
 
         var script = new SqlRequest([SqlStatement.FromUtf8(undone.Files.Script)]) { AllOrNothing = true };

@@ -75,7 +75,7 @@ internal sealed class FileDraws(SeededRandom random, SchemaDraws schema, Stateme
         var clock = new StoppedClock();
         using (
             var factory = new ConnectionFactory(
-                new Engine(library, foreignKeys: true, SqlRules.Newest),
+                new Engine(library, foreignKeys: true, RuleSets.Newest),
                 "/",
                 new DiskVfs(library, disk, clock)
             )

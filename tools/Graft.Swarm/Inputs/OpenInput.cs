@@ -31,7 +31,7 @@ internal sealed class OpenInput : IDisposable
 
         SqliteLibrary library = SqliteLibrary.Load(null);
         _factory = new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest),
+            new Engine(library, foreignKeys: true, RuleSets.Newest),
             "/",
             new DiskVfs(library, disk, clock)
         );

@@ -211,7 +211,7 @@ internal sealed class PlainDatabase : IDisposable
 
         SqliteLibrary library = SqliteLibrary.Load(null);
         return new ConnectionFactory(
-            new Engine(library, foreignKeys: true, SqlRules.Newest),
+            new Engine(library, foreignKeys: true, RuleSets.Newest),
             "/",
             new DiskVfs(library, disk, clock)
         );

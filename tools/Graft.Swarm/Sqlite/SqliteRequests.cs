@@ -46,10 +46,10 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool lim
     // last to the first needs no copy.
     private static readonly Lazy<Fingerprint[]> Engines = new(static () =>
         [
-            FingerprintOf(foreignKeys: true, SqlRules.Newest),
-            FingerprintOf(foreignKeys: false, SqlRules.Newest),
-            FingerprintOf(foreignKeys: true, SqlRules.First),
-            FingerprintOf(foreignKeys: true, SqlRules.All[^2]),
+            FingerprintOf(foreignKeys: true, RuleSets.Newest),
+            FingerprintOf(foreignKeys: false, RuleSets.Newest),
+            FingerprintOf(foreignKeys: true, RuleSets.First),
+            FingerprintOf(foreignKeys: true, RuleSets.All[^2]),
         ]
     );
 
