@@ -50,6 +50,7 @@ PYTHON
 address=127.0.0.1:$port
 admin() { "$graft" "$@" -c "$address" --secret-file server/secret; }
 as_root() { "$graft" "$@" -c "$address" --token-file server/root.token; }
+post() { curl -sSf -X POST -H "Authorization: Bearer $(cat server/root.token)" "http://$address$1" "${@:2}"; }
 is_archived() { "$graft" archive find archive Niklaus | grep -q "INSERT INTO"; }
 has_base() { find archive -path '*/base/*' -type f | grep -q .; }
 start_node() {
@@ -62,6 +63,7 @@ start_node() {
 # The features that require effects replication. The webhook is paused before its table changes, so nothing is sent.
 add_effects_features() {
   admin configuration set changes=on
+  admin configuration set write-time-limit=90s
   as_root webhook add audit "http://127.0.0.1:$((port + 1))/" --table people >/dev/null
   as_root webhook pause audit
   admin command "
@@ -71,7 +73,7 @@ add_effects_features() {
 }
 
 # record_server MODE [OPTION]...
-# Accounts and rows, both in a snapshot and in the log after it.
+# Accounts, rows and a client session, both in a snapshot and in the log after it.
 record_server() {
   local mode=$1
   mkdir -p "$output/$mode" "$work/$mode"/{server,archive}
@@ -94,13 +96,15 @@ record_server() {
   admin token create root --expires never >server/root.token
   [[ $mode != switched ]] || as_root configuration set replication=effects --yes
   [[ $mode == statements ]] || add_effects_features
+  post /api/v1/sessions | python3 -c 'import json, sys; print(json.load(sys.stdin)["session"])' >server/session
   as_root snapshot now
   admin user add reports read:people --no-password
   admin token create reports --expires never >server/reports.token
   admin command "INSERT INTO people(name) VALUES ('Edsger')"
   admin command "UPDATE orders SET detail = json_set(detail, '\$.paid', 1) WHERE id = 1"
   admin command "DELETE FROM people WHERE name = 'Grace'"
-  admin command "INSERT INTO people(name) VALUES ('Barbara')"
+  post /db/execute -H "Idempotency-Key: $(cat server/session)/1" -H "Content-Type: text/plain" \
+    -d "INSERT INTO people(name) VALUES ('Barbara')"
   admin query "SELECT * FROM people" --csv --no-header >"$output/$mode/server-people.csv"
   if [[ $mode != statements ]]; then
     as_root changes --from 0 --table people --json --timeout 5s >"$output/$mode/server-changes.jsonl"

@@ -12,6 +12,7 @@ using Graft.Sqlite;
 [assembly: TypeForwardedTo(typeof(ChangeStreamError))]
 [assembly: TypeForwardedTo(typeof(ChangeStreamException))]
 [assembly: TypeForwardedTo(typeof(ChangeStreamOptions))]
+[assembly: TypeForwardedTo(typeof(ClusterSetting))]
 [assembly: TypeForwardedTo(typeof(RowChange))]
 [assembly: TypeForwardedTo(typeof(RowChangeKind))]
 [assembly: TypeForwardedTo(typeof(SqlAnswer))]

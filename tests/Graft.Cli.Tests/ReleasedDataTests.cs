@@ -32,6 +32,12 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0/statements", false)]
     [InlineData("0.3.0/switched", true)]
     [InlineData("0.3.0/switched", false)]
+    [InlineData("0.4.0/effects", true)]
+    [InlineData("0.4.0/effects", false)]
+    [InlineData("0.4.0/statements", true)]
+    [InlineData("0.4.0/statements", false)]
+    [InlineData("0.4.0/switched", true)]
+    [InlineData("0.4.0/switched", false)]
     public async Task A_data_directory_opens_with_its_rows_and_accounts(string release, bool keepsDatabaseFiles)
     {
         await ExtractAsync(release, "server");
@@ -64,6 +70,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0/effects")]
     [InlineData("0.3.0/statements")]
     [InlineData("0.3.0/switched")]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/statements")]
+    [InlineData("0.4.0/switched")]
     public async Task An_archive_restores_its_base_and_the_writes_after_it(string release)
     {
         string archive = await ExtractAsync(release, "archive");
@@ -83,6 +92,8 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.3.0/effects", 1)]
     [InlineData("0.3.0/statements", 0)]
+    [InlineData("0.4.0/effects", 1)]
+    [InlineData("0.4.0/statements", 0)]
     public async Task An_archive_restores_its_accounts_and_webhooks_into_a_new_cluster(string release, int webhooks)
     {
         await ExtractAsync(release, "server");
@@ -103,6 +114,8 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.3.0/effects")]
     [InlineData("0.3.0/switched")]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/switched")]
     public async Task A_data_directory_keeps_its_webhook_and_vector_index(string release)
     {
         const string Nearest = "SELECT id FROM vector_top_k('places_embedding', vector32('[0.1, 0.9]'), 1)";
@@ -120,10 +133,25 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("audit people paused", $"{webhook["name"]} {webhook["tables"]![0]} {webhook["state"]}");
     }
 
+    [Theory]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/switched")]
+    public async Task A_data_directory_keeps_its_cluster_settings(string release)
+    {
+        await ExtractAsync(release, "server");
+
+        await using GraftServer server = await StartAsync("data", PathOf("secret"));
+        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+
+        Assert.Equal(TimeSpan.FromSeconds(90), server.Database.Machine.ClusterSettings?[ClusterSetting.WriteTimeLimit]);
+    }
+
     /// <summary>The node's clock is set to the time of the recording, because changes expire.</summary>
     [Theory]
     [InlineData("0.3.0/effects")]
     [InlineData("0.3.0/switched")]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/switched")]
     public async Task Row_changes_keep_their_positions_and_values(string release)
     {
         await ExtractAsync(release, "server");
@@ -158,6 +186,7 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public async Task An_archive_of_graft_run_restores_its_databases_and_files(string release)
     {
         string archive = await ExtractAsync(release, "run-archive");

@@ -90,6 +90,7 @@ public sealed class StateBackupTests : IDisposable
     /// <summary>The fixture is a backup of the Counter example, whose snapshot is its total in JSON.</summary>
     [Theory]
     [InlineData("0.3.0", "3")]
+    [InlineData("0.4.0", "3")]
     public async Task A_backup_of_a_released_version_is_restored(string release, string total)
     {
         var restored = new Blob();

@@ -180,6 +180,7 @@ public sealed class RulesTests
     [InlineData(2, "3fcca211c42afe8354215fcb1106759d")]
     [InlineData(3, "41ff9adbe060875f4340af433ba8ba65")]
     [InlineData(4, "87f6dd94d2ae49a979ac44b739340d5b")]
+    [InlineData(5, "ecbd51c9f1c9b83bd93fab932d52a752")]
     public void NodesKnowTheRulesOfAReleaseByTheSameFingerprint(int number, string fingerprint)
     {
         SqliteLibrary library = SqliteLibrary.Load(null);

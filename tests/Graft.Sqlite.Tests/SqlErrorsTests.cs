@@ -22,6 +22,7 @@ public sealed class SqlErrorsTests
     [InlineData(2, "e51f142d8b8089f2")]
     [InlineData(3, "e51f142d8b8089f2")]
     [InlineData(4, "e29700b13347275d")]
+    [InlineData(5, "238d951a6efe88d6")]
     public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
     {
         SqlErrors errors = SqlErrors.For(RuleSets.All[set - 1]);
@@ -67,6 +68,19 @@ public sealed class SqlErrorsTests
 
         Assert.Equal(texts.Length, texts.OfType<string>().Distinct().Count());
         Assert.Equal("c7cb6a2c707053bb", HashOf(texts));
+    }
+
+    [Fact]
+    public void The_messages_that_rule_set_5_added_never_change()
+    {
+        string[] texts =
+        [
+            SqlErrors.OverStandardBudget(1),
+            SqlErrors.OverStandardBudget(SqlRequest.StepBudgetMax),
+            SqlErrors.For(RuleSets.Fifth).ResultTooLarge(int.MaxValue),
+        ];
+
+        Assert.Equal("c27d1e25149f00ab", HashOf(texts));
     }
 
     [Theory]

@@ -6,8 +6,8 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The result of a write is replicated state, so its message must be identical on every node. Code that applies an
 /// entry, or runs a transaction that will be replayed, gets the catalog from <see cref="For"/>. All other code uses
-/// <see cref="Standard"/>. A virtual member has a frozen counterpart in <see cref="ReleasedSqlErrors"/>. Rule set 4 was
-/// released with the wording of this class, so CONTRIBUTING.md describes how to reword a message.
+/// <see cref="Standard"/>. A virtual member has a frozen counterpart in <see cref="ReleasedSqlErrors"/>. Later rule
+/// sets were released with the wording of this class, so CONTRIBUTING.md describes how to reword a message.
 /// </remarks>
 internal partial class SqlErrors
 {
