@@ -62,10 +62,8 @@ def ship_api() -> None:
 
 
 def test_upgrades_from(commit: str) -> None:
-    settings = "tests/Graft.EndToEnd.Tests/Settings.cs"
-    previous = find(settings, r'\? commit : "(\w+)"')[1]
-    replace(settings, previous, commit)
-    replace("test", r"(readonly older_releases=\(.*)\)", rf"\1 {previous})")
+    with open("tests/Releases/commits.txt", "a", encoding="utf-8") as commits:
+        print(commit, file=commits)
 
 
 def raise_version(version: str, next_version: str) -> None:

@@ -41,6 +41,11 @@ jobs:
       - run: |
           sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
           sudo env "PATH=$PATH" "DOTNET_ROOT=$DOTNET_ROOT" .ci/run
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: test-results
+          path: artifacts/test-results
 
   default:
     name: ./test and demo (${{ matrix.os }})

@@ -6,6 +6,8 @@ set -euo pipefail
 source "${BASH_SOURCE[0]%/*}/common.sh"
 # shellcheck source=eng/testing.sh
 source "$root/eng/testing.sh"
+# shellcheck source=eng/jobs.sh
+source "$root/eng/jobs.sh"
 cd "$root"
 
 # The classes that use the real disk.
@@ -35,9 +37,10 @@ run_xunit() {
 }
 
 require_sdk
-logs=$(mktemp -d)
-trap 'rm -rf "$logs"' EXIT
-reset_times
+# Emulation is slow.
+export GRAFT_TEST_TIMEOUT_MINUTES=${GRAFT_TEST_TIMEOUT_MINUTES:-20}
+begin_run
+trap end_run EXIT
 timed setup eng/platforms/setup.sh || give_up "The set-up failed, so no test ran."
 
 echo "Building"
@@ -51,5 +54,5 @@ timed build dotnet msbuild "$solution" -restore -p:Configuration=Release \
 echo "Testing (built in $SECONDS s)"
 jobs=(cluster "${projects[@]/#/win-x64:}" "${projects[@]/#/linux-musl-x64:}" {win-x64,linux-musl-x64,linux-arm64}:disk)
 jobs+=(win-x64:demo)
-timed tests run_jobs "${jobs[@]}"
+run_jobs "$(core_count)" "${jobs[@]}"
 summarize "${jobs[@]}"

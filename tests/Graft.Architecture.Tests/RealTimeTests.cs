@@ -8,11 +8,12 @@ public sealed partial class RealTimeTests
     // One argument of a call, including any nested parentheses.
     private const string Argument = @"(?>(?:[^(),]|(?<open>\()|(?<-open>\))|(?(open),|(?!)))+)";
 
-    // Apart from the two helpers, only chaos tests and their workloads belong here.
+    // Apart from the three helpers, only chaos tests and their workloads belong here.
     private static readonly Dictionary<string, string> Allowed = new(StringComparer.Ordinal)
     {
         ["tests/Support/Common/HangLimit.cs"] = "the only deadline",
         ["tests/Support/Common/Poll.cs"] = "the only polling loop",
+        ["tests/Support/Common/TestWatchdog.cs"] = "ends a test that ignores the deadline",
         ["tests/Graft.EndToEnd.Tests/BlocksExampleTests.cs"] = "kills and pauses processes at random times",
         ["tests/Graft.EndToEnd.Tests/BlocksShelf.cs"] = "paces a workload during those faults",
         ["tests/Graft.EndToEnd.Tests/ChaosTests.cs"] = "injects faults at random times",

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Graft.Architecture.Tests;
 
-/// <summary>Checks how <c>./test</c> validates its arguments and schedules its jobs.</summary>
+/// <summary>Checks how <c>./test</c> validates its arguments.</summary>
 public sealed partial class TestCommandTests
 {
     [Theory]
@@ -36,7 +36,8 @@ public sealed partial class TestCommandTests
                 .Append("--report-xunit-trx")
         )
         {
-            (int status, _) = option is "--all" or "--long" or "--platforms" ? Run(option) : Run(option, "X");
+            bool isFlag = option is "--all" or "--long" or "--overload" or "--platforms";
+            (int status, _) = isFlag ? Run(option) : Run(option, "X");
             Assert.NotEqual(2, status);
         }
     }
@@ -56,42 +57,6 @@ public sealed partial class TestCommandTests
 
         Assert.Equal(2, status);
         Assert.Contains("Graft.Storage.Tests", Assert.Single(errors), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Every_job_runs_once_and_its_result_and_time_are_reported()
-    {
-        const string Script = """
-            set -euo pipefail
-            source eng/testing.sh
-            logs=$(mktemp -d)
-            trap 'rm -r "$logs"' EXIT
-            cd "$logs"
-            run_job() (
-              echo "$1" >>started
-              [[ $1 != crash ]] || exit 9
-              echo "succeeded: 2"
-            )
-            reset_times
-            jobs=(Graft.Tests crash formatting packages Graft.Sqlite.Tests Graft.New.Tests)
-            run_jobs "${jobs[@]}" >/dev/null
-            LC_ALL=C sort started | xargs
-            tail -n +4 "$times" | cut -d ' ' -f 1 | LC_ALL=C sort | xargs
-            totals "${jobs[@]}"
-            """;
-        const string Jobs = "Graft.New.Tests Graft.Sqlite.Tests Graft.Tests crash formatting packages";
-        var start = new ProcessStartInfo("bash", ["-c", Script])
-        {
-            RedirectStandardOutput = true,
-            UseShellExecute = false,
-            WorkingDirectory = Repository.Root,
-        };
-
-        using Process process = Process.Start(start)!;
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-
-        Assert.Equal($"{Jobs}\n{Jobs}\n10 passed, 1 failed", output);
     }
 
     // With no usable PATH there is no SDK, so even valid arguments exit before building.

@@ -1,14 +1,11 @@
 using System.Text.RegularExpressions;
-using Graft.EndToEnd.Tests.Programs;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>Evaluates deploy/alerts.yaml with Prometheus's <c>promtool test rules</c>.</summary>
-/// <remarks>Runs alone, because other tests also use apt-get.</remarks>
-[CollectionDefinition(nameof(AlertRuleTests), DisableParallelization = true)]
-[Collection(nameof(AlertRuleTests))]
 [Trait("Tier", "All")]
+[Trait("Needs", "promtool")]
 public sealed class AlertRuleTests
 {
     private const string Firing = "ALERTS{alertstate=\"firing\"}";
@@ -124,14 +121,7 @@ public sealed class AlertRuleTests
     {
         Prerequisite.RequireLinuxX64();
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        var installation = new Installation(cancellation);
-
-        // Debian 12 has promtool 2.42 in the prometheus package, and later releases package it separately. The
-        // conda-forge package lacks it.
-        string folder = await installation.UnpackAsync(
-            "promtool",
-            "?or(?exact-name(promtool),?exact-name(prometheus))"
-        );
+        string promtool = Path.Join(Prepared.PathOf("promtool"), "usr/bin/promtool");
         string file = Path.GetTempFileName();
         try
         {
@@ -149,7 +139,7 @@ public sealed class AlertRuleTests
                 """,
                 cancellation
             );
-            await installation.RunAsync("", Path.Join(folder, "usr/bin/promtool"), "test", "rules", file);
+            await ExternalCommand.AssertSucceedsAsync(promtool, ["test", "rules", file], cancellation);
         }
         finally
         {

@@ -6,6 +6,7 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>Tests the archive against a third-party S3 server.</summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "seaweedfs")]
 public sealed class BucketTests : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-s3-").FullName;
@@ -46,11 +47,6 @@ public sealed class BucketTests : IAsyncDisposable
     public async Task Large_listings_are_paginated()
     {
         using BucketStore store = await OpenAsync($"acme/{Path.GetFileName(_directory)}");
-        Prerequisite.Require(
-            _server!.WhySimple is null,
-            $"These tests ran on s3rver, because {_server.WhySimple}. It fails at the second page: it encrypts by DES, "
-                + "which OpenSSL 3 doesn't have."
-        );
 
         await StoreContract.CheckPagesAsync(store, _bound.Token);
     }
@@ -61,12 +57,9 @@ public sealed class BucketTests : IAsyncDisposable
         using BucketStore noBucket = await OpenAsync("none");
         await FailAsync(noBucket, ArchiveError.Away, "has no bucket named 'none'", writes: false);
 
-        if (_server!.WhySimple is null)
-        {
-            _environment["AWS_SECRET_ACCESS_KEY"] = "another";
-            using BucketStore wrong = await OpenAsync("acme");
-            await FailAsync(wrong, ArchiveError.Refused, "rejected the credentials as invalid or expired");
-        }
+        _environment["AWS_SECRET_ACCESS_KEY"] = "another";
+        using BucketStore wrong = await OpenAsync("acme");
+        await FailAsync(wrong, ArchiveError.Refused, "rejected the credentials as invalid or expired");
 
         _environment["AWS_ACCESS_KEY_ID"] = "another";
         using BucketStore unknown = await OpenAsync("acme");

@@ -5,6 +5,7 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>Unmodified npm packages subscribe to row changes and verify webhooks.</summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "ChangesJs")]
 public sealed class ChangeClientTests
 {
     [Fact]
@@ -12,7 +13,7 @@ public sealed class ChangeClientTests
     {
         await using var nodes = new GraftNodes { Environment = [("GRAFT_WEBHOOK_HOST", "127.0.0.1")] };
         var client = new NpmProject(Directory.CreateDirectory(nodes.PathOf("client")).FullName);
-        await client.InstallAsync("ChangesJs", nodes.Bound);
+        client.CopyFrom("ChangesJs");
         await nodes.StartAsync(3);
         string[] status = ["status", "-c", nodes.Addresses[0]];
         await Poll.UntilAsync(async () =>

@@ -6,6 +6,8 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>Renders deploy/chart with Helm, and runs the resulting pods as local processes.</summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "helm")]
+[Trait("Needs", "seaweedfs")]
 public sealed class ChartTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("graft-chart-").FullName;

@@ -6,9 +6,6 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>Runs Helm from conda-forge on deploy/chart, without a Kubernetes cluster.</summary>
 internal static class Helm
 {
-    private const string Package = "kubernetes-helm";
-    private const string Version = "4.2.0";
-
     /// <summary>Returns the manifests of a release named graft.</summary>
     /// <param name="values">The contents of a values file.</param>
     /// <param name="flags">Additional flags of <c>helm template</c>.</param>
@@ -22,8 +19,7 @@ internal static class Helm
     internal static async Task<(int Code, string Output, string Error)> RunAsync(string values, params string[] words)
     {
         using CancellationTokenSource bound = HangLimit.Start();
-        (string? programs, string why) = await CondaPackage.InstallAsync(Package, Version, bound.Token);
-        Prerequisite.Require(programs is not null, $"Helm is unavailable, because {why}.");
+        string programs = Path.Join(Prepared.PathOf("helm"), "env", "bin");
         var start = new ProcessStartInfo(
             Path.Join(programs, "helm"),
             [.. words, Path.Join(SourceTree.Root, "deploy", "chart"), "--values", "-"]

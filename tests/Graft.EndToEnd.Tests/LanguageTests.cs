@@ -26,6 +26,7 @@ public sealed class LanguageTests
     }
 
     [Fact]
+    [Trait("Needs", "LibsqlJs")]
     public async Task A_program_writes_and_reads_with_a_client_of_libSQL()
     {
         const string Package = "@libsql/client";
@@ -34,7 +35,7 @@ public sealed class LanguageTests
 
         // The page tells readers to install the latest version.
         Assert.Contains($"$ npm install {Package}\n", await ReadPageAsync(bound.Token), StringComparison.Ordinal);
-        await new NpmProject(session.Root).InstallAsync("LibsqlJs", bound.Token);
+        new NpmProject(session.Root).CopyFrom("LibsqlJs");
 
         await AssertAsync(
             session,

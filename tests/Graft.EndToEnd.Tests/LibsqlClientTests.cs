@@ -4,6 +4,7 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>The unmodified libSQL JavaScript client works with a Graft cluster, over HTTP and WebSocket.</summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "LibsqlJs")]
 public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
     : IClassFixture<LibsqlClientTests.RunningCluster>
 {
@@ -70,7 +71,7 @@ public sealed class LibsqlClientTests(LibsqlClientTests.RunningCluster running)
             if (!_projects.TryGetValue(folder, out NpmProject? project))
             {
                 project = new NpmProject(Directory.CreateDirectory(_nodes.PathOf(folder)).FullName);
-                await project.InstallAsync(folder, _nodes.Bound);
+                project.CopyFrom(folder);
                 _projects.Add(folder, project);
             }
 

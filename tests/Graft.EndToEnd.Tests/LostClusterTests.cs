@@ -6,6 +6,7 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>Deletes all machines of a cluster, and runs the commands of docs/operations/lost-cluster.md.</summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "seaweedfs")]
 public sealed class LostClusterTests : IDisposable
 {
     private const string DocumentedArchive = "s3://acme/graft?region=eu-central-1";

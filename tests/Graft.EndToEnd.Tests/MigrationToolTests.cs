@@ -5,6 +5,7 @@ namespace Graft.EndToEnd.Tests;
 /// those of the same tool on a local file.
 /// </summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "MigrationJs")]
 public sealed class MigrationToolTests
 {
     [Fact]
@@ -12,7 +13,8 @@ public sealed class MigrationToolTests
     {
         await using var nodes = new GraftNodes();
         var project = new NpmProject(nodes.Root);
-        await Task.WhenAll(project.InstallAsync("MigrationJs", nodes.Bound), nodes.StartAsync(1));
+        project.CopyFrom("MigrationJs");
+        await nodes.StartAsync(1);
 
         (int code, string output) = await project.RunAsync("node", ["run.mjs", nodes.Addresses[0]], nodes.Bound);
 

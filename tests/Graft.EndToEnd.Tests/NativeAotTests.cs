@@ -1,18 +1,19 @@
-using System.Runtime.InteropServices;
 using Graft.Client;
 using Graft.Network;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
-/// <summary>Publishes <c>tools/Graft.AotProcess</c> with Native AOT (requires clang or gcc) and runs it.</summary>
+/// <summary>Runs <c>tools/Graft.AotProcess</c>, published with Native AOT (requires clang or gcc).</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
+[Trait("Tier", "Long")]
+[Trait("Needs", "aot")]
 public sealed class NativeAotTests : IAsyncDisposable
 {
     private const string Project = "Graft.AotProcess";
 
-    private readonly GraftNodes _directory = new(BuiltPackages.BuildAllowance);
+    private readonly GraftNodes _directory = new();
     private readonly List<ExampleProcess> _processes = [];
 
     private CancellationToken Bound => _directory.Bound;
@@ -30,8 +31,7 @@ public sealed class NativeAotTests : IAsyncDisposable
     [Fact]
     public async Task Three_nodes_of_a_Native_AOT_program_form_one_cluster()
     {
-        Prerequisite.RequireProgram(Prerequisite.IsOnPath("clang") ? "clang" : "gcc");
-        string program = await PublishAsync();
+        string program = Path.Join(Prepared.PathOf("aot"), OperatingSystem.IsWindows() ? $"{Project}.exe" : Project);
 
         Node first = await StartAsync(program);
         Node second = await StartAsync(program, $"--Graft:Join:0={first.Address}");
@@ -62,31 +62,6 @@ public sealed class NativeAotTests : IAsyncDisposable
 
         string cookie = await first.Process.SayAsync("protect hello", Bound);
         Assert.Equal("hello", await third.Process.SayAsync($"unprotect {cookie}", Bound));
-    }
-
-    // Trimming and AOT warnings are errors here. The libraries are already built, and other tests use their output.
-    private async Task<string> PublishAsync()
-    {
-        string output = Path.Join(SourceTree.Root, "artifacts", "aot");
-        await ReleasedSources.RunAsync(
-            "dotnet",
-            SourceTree.Root,
-            Bound,
-            "publish",
-            $"tools/{Project}",
-            "--output",
-            output,
-            "--runtime",
-            RuntimeInformation.RuntimeIdentifier,
-            "--no-dependencies",
-            "-p:BuildProjectReferences=false",
-            "-nodeReuse:false",
-            "-p:PublishAot=true",
-            "-p:Optimize=false",
-            "-p:NativeDebugSymbols=false",
-            "-p:RunAnalyzers=false"
-        );
-        return Path.Join(output, OperatingSystem.IsWindows() ? $"{Project}.exe" : Project);
     }
 
     private async Task<Node> StartAsync(string program, params string[] arguments)

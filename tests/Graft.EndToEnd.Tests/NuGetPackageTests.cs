@@ -5,7 +5,8 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>Builds and runs new projects with the packages of <c>./package nuget</c>.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposable
+[Trait("Needs", "nuget")]
+public sealed class NuGetPackageTests : IDisposable
 {
     private static readonly (string Runtime, string File)[] Natives =
     [
@@ -18,10 +19,8 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
         ("win-arm64", "e_sqlite3.dll"),
     ];
 
-    private readonly CancellationTokenSource _bound = HangLimit.Start(BuiltPackages.BuildAllowance);
-    private readonly PageSession _session;
-
-    public NuGetPackageTests(BuiltPackages packages) => _session = packages.NewSession();
+    private readonly CancellationTokenSource _bound = HangLimit.Start();
+    private readonly PageSession _session = PackageSession.Create();
 
     [Fact]
     public async Task The_embedding_tutorial_works_with_packages()
@@ -75,9 +74,9 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
     [Theory]
     [InlineData("PublishTrimmed")]
     [InlineData("PublishAot")]
+    [Trait("Tier", "Long")]
     public async Task The_template_is_published_without_warnings_and_runs_on_three_nodes(string property)
     {
-        Assert.SkipUnless(TestTier.Size(false, false, soak: true), "Publishing takes minutes. Run ./test --long.");
         Prerequisite.RequireProgram(Prerequisite.IsOnPath("clang") ? "clang" : "gcc");
         TypeSource();
         Type("dotnet new install Graft.Templates && dotnet new graft -o Tally && cd Tally");
@@ -102,6 +101,7 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
     public async Task A_program_with_a_database_is_published_with_SQLite_for_each_platform()
     {
         TypeSource();
@@ -151,7 +151,8 @@ public sealed class NuGetPackageTests : IClassFixture<BuiltPackages>, IDisposabl
     private void TypeSource()
     {
         _session.ForbidNewBuildServers();
-        Type("packages=$(made nuget) && export HOME=\"$PWD\" NUGET_PACKAGES=\"$SHARED/cache\"");
+        _session.Environment["packages"] = Prepared.PathOf("nuget");
+        Type("export HOME=\"$PWD\" NUGET_PACKAGES=\"$GRAFT/artifacts/downloads/nuget-cache\"");
 
         // The SDK's commands exit before recompiling their hot methods pays off.
         Type("export DOTNET_TC_CallCounting=0 DOTNET_EnableWriteXorExecute=0");

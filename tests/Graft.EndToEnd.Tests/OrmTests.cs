@@ -7,6 +7,7 @@ namespace Graft.EndToEnd.Tests;
 /// behave as on a SQLite file.
 /// </summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "OrmJs")]
 public sealed class OrmTests(OrmTests.Cluster cluster) : IClassFixture<OrmTests.Cluster>
 {
     /// <summary>
@@ -79,15 +80,15 @@ public sealed class OrmTests(OrmTests.Cluster cluster) : IClassFixture<OrmTests.
 
         public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-        /// <summary>
-        /// Starts the cluster on first use. Every test is skipped if the packages can't be installed.
-        /// </summary>
+        /// <summary>Starts the cluster on first use.</summary>
         internal async Task<GraftNodes> StartAsync()
         {
-            _ready ??= Task.WhenAll(
-                new NpmProject(_nodes.Root).InstallAsync("OrmJs", _nodes.Bound),
-                _nodes.StartAsync(3)
-            );
+            if (_ready is null)
+            {
+                new NpmProject(_nodes.Root).CopyFrom("OrmJs");
+                _ready = _nodes.StartAsync(3);
+            }
+
             await _ready;
             return _nodes;
         }

@@ -5,17 +5,17 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>Installs and runs the packages of the command that <c>./package</c> builds.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
+public sealed class PackageTests : IDisposable
 {
-    private readonly CancellationTokenSource _bound = HangLimit.Start(BuiltPackages.BuildAllowance);
-    private readonly PageSession _session;
-
-    public PackageTests(BuiltPackages packages) => _session = packages.NewSession();
+    private readonly CancellationTokenSource _bound = HangLimit.Start();
+    private readonly PageSession _session = PackageSession.Create();
 
     [Fact]
+    [Trait("Needs", "archive")]
     public async Task An_archive_has_a_program_that_serves_without_an_installed_runtime()
     {
-        Type("tar -xzf \"$(made archive)\" --strip-components 1");
+        Use("archive");
+        Type("tar -xzf \"$archive\" --strip-components 1");
 
         // A program that needed an installed runtime would search only this path, and fail.
         Type("export DOTNET_ROOT=/nonexistent");
@@ -37,9 +37,11 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "archive")]
     public async Task Trimming_removes_no_release_of_a_lock()
     {
-        Type("test -s \"$(made archive)\"");
+        Use("archive");
+        Type("test -s \"$archive\"");
         await _session.AssertAsync(_bound.Token);
 
         string[] trimmed = Directory.GetFiles(
@@ -55,9 +57,11 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "deb")]
     public async Task A_debian_package_has_the_command_its_unit_and_completions()
     {
-        Type("command -v dpkg-deb && deb=$(made deb) && dpkg-deb -x \"$deb\" . && dpkg-deb -e \"$deb\" control");
+        Use("deb");
+        Type("dpkg-deb -x \"$deb\" . && dpkg-deb -e \"$deb\" control");
         Type("dpkg-deb --field \"$deb\" Package Architecture", "Package: graft\nArchitecture: amd64\n");
         Type("usr/bin/graft --version", "graft version 0.5.0 (commit 0123456789ab)\n");
         Type("test -s lib/systemd/system/graft.service -a -s usr/lib/graft/bin/libe_sqlite3.so");
@@ -79,12 +83,14 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
     /// </summary>
     [Fact]
     [Trait("Uses", "Release")]
+    [Trait("Needs", "deb")]
+    [Trait("Needs", "released-deb")]
     public async Task A_node_keeps_running_while_its_package_is_replaced()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can install a package.");
-        ReleasedSources released = await ReleasedSources.OfAsync(Settings.ReleasedCommit, _bound.Token);
-        _session.Environment["old"] = await released.BuildDebianPackageAsync(_bound.Token);
-        Type("mkdir -p layer/above layer/work layer/root && new=$(made deb)");
+        _session.Environment["old"] = Prepared.PathOf($"released-deb-{Settings.ReleasedCommit}");
+        Use("deb");
+        Type("mkdir -p layer/above layer/work layer/root");
         _session.Write(
             "inside.sh",
             """
@@ -143,15 +149,18 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
 
             """
         );
-        Type("unshare --mount --pid --fork bash install.sh \"$old\" \"$new\"", "200\nbin\ntidy\nthe old one again\n");
+        Type("unshare --mount --pid --fork bash install.sh \"$old\" \"$deb\"", "200\nbin\ntidy\nthe old one again\n");
         await _session.AssertAsync(_bound.Token);
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
+    [Trait("Needs", "image")]
     public async Task An_image_has_all_that_a_node_needs()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can go into the image without Docker.");
-        Type("mkdir image && tar -xzOf \"$(made image)\" layer.tar | tar -xp -C image && mkdir -p image/data");
+        Use("image");
+        Type("mkdir image && tar -xzOf \"$image\" layer.tar | tar -xp -C image && mkdir -p image/data");
         _session.Write(
             "inside.sh",
             """
@@ -173,11 +182,11 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
     }
 
     [Fact]
+    [Trait("Needs", "tool")]
     public async Task A_tool_package_contains_the_command_and_its_dependencies()
     {
-        Type(
-            "packed=$(made tool) && dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$packed\")\""
-        );
+        Use("tool");
+        Type("dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$tool\")\"");
         Type("tools/graft --version", "graft version 0.5.0 (commit 0123456789ab)\n");
         Type("PATH=$PWD/tools:$PATH; terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
         Type("graft query 'SELECT 7 AS x' -q", "X\n7\n");
@@ -189,6 +198,8 @@ public sealed class PackageTests : IClassFixture<BuiltPackages>, IDisposable
         _bound.Dispose();
         _session.Dispose();
     }
+
+    private void Use(string package) => _session.Environment[package] = Prepared.PathOf(package);
 
     private void Type(string text, string shown = "") => _session.Type(new PageCommand(text, shown));
 }

@@ -16,10 +16,9 @@ namespace Graft.EndToEnd.Tests;
 public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string SqliteTests = "Graft.Sqlite.Tests";
-    private const string Reader = $"tests/{SqliteTests}/Releases/DecidedCommands.cs";
     private const int NewestRules = 6;
 
-    private readonly GraftNodes _nodes = new(BuiltPackages.BuildAllowance);
+    private readonly GraftNodes _nodes = new();
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
 
     public async ValueTask DisposeAsync()
@@ -29,11 +28,10 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
     }
 
     [Fact]
+    [Trait("Needs", "released-tests")]
     public async Task Both_builds_produce_the_same_results_steps_and_rows_under_the_released_rules()
     {
-        ReleasedSources released = await FindReleasedAsync();
-        released.Add(Reader);
-        string then = await released.BuildAsync($"tests/{SqliteTests}", _nodes.Bound);
+        string then = Prepared.PathOf($"released-tests-{Settings.ReleasedCommit}");
         string now = ExampleProcess.PathOf(SqliteTests);
         string drawn = _nodes.PathOf("drawn");
         await RunTestAsync(now, "DrawnCommands", "GRAFT_DRAWN_COMMANDS", drawn);
@@ -62,11 +60,11 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
     [Theory]
     [InlineData("effects")]
     [InlineData("statements")]
+    [Trait("Needs", "released-cli")]
     public async Task A_cluster_is_upgraded_node_by_node_under_load_and_all_nodes_have_the_same_rows(string mode)
     {
         _nodes.Environment = [("GRAFT_REPLICATION", mode)];
-        ReleasedSources released = await FindReleasedAsync();
-        _nodes.Program = await released.BuildAsync("src/Graft.Cli", _nodes.Bound);
+        _nodes.Program = Prepared.PathOf($"released-cli-{Settings.ReleasedCommit}");
         await _nodes.StartAsync(3);
         await ExecuteAsync(ScriptDraws.Schema);
         await ExecuteAsync("CREATE TABLE writes(id INTEGER PRIMARY KEY, client INTEGER, number INTEGER)");
@@ -138,8 +136,6 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         await _nodes.RestartAsync(at);
     }
 
-    private Task<ReleasedSources> FindReleasedAsync() => ReleasedSources.OfAsync(Settings.ReleasedCommit, _nodes.Bound);
-
     private async Task<string[]> DecideAsync(string program, string drawn, string name)
     {
         string path = _nodes.PathOf(name);
@@ -148,18 +144,19 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         return await File.ReadAllLinesAsync(path + ".decided", _nodes.Bound);
     }
 
-    private Task<string> RunTestAsync(string program, string test, string variable, string value) =>
-        ReleasedSources.RunAsync(
+    private Task RunTestAsync(string program, string test, string variable, string value) =>
+        ExternalCommand.AssertSucceedsAsync(
             "env",
-            SourceTree.Root,
-            _nodes.Bound,
-            $"{variable}={value}",
-            $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
-            "GRAFT_TEST_REPLICATION=statements",
-            "dotnet",
-            program,
-            "--filter-class",
-            $"*{test}"
+            [
+                $"{variable}={value}",
+                $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
+                "GRAFT_TEST_REPLICATION=statements",
+                "dotnet",
+                program,
+                "--filter-class",
+                $"*{test}",
+            ],
+            _nodes.Bound
         );
 
     // The results of the statements don't matter here, only that all nodes agree.

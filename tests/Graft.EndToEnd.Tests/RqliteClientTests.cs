@@ -7,6 +7,7 @@ namespace Graft.EndToEnd.Tests;
 /// shows them.
 /// </summary>
 [Trait("Tier", "All")]
+[Trait("Needs", "RqliteJs")]
 public sealed class RqliteClientTests : IAsyncDisposable
 {
     private readonly CancellationTokenSource _bound = CancellationTokenSource.CreateLinkedTokenSource(
@@ -25,7 +26,7 @@ public sealed class RqliteClientTests : IAsyncDisposable
     [Fact]
     public async Task The_javascript_client_works_unchanged()
     {
-        await _client.InstallAsync("RqliteJs", _bound.Token);
+        _client.CopyFrom("RqliteJs");
         await StartAsync();
 
         (int code, string said) = await _client.RunAsync(

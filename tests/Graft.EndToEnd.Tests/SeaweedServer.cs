@@ -9,9 +9,6 @@ namespace Graft.EndToEnd.Tests;
 /// <summary>Runs all SeaweedFS components in one process, on free ports of 127.0.0.1.</summary>
 internal static class SeaweedServer
 {
-    internal const string Name = "seaweedfs";
-    internal const string Version = "4.18";
-
     /// <summary>
     /// Starts the server with an empty bucket. After stopping it, the caller must delete the socket files that it
     /// leaves behind.

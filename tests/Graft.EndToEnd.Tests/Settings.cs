@@ -16,9 +16,6 @@ internal static class Settings
     /// <summary>The size of the largest writes under effects replication, in MiB; zero to skip those tests.</summary>
     internal static int WriteSize => Number("GRAFT_WRITE_MB", 0);
 
-    /// <summary>Whether to install and run third-party applications.</summary>
-    internal static bool HasAllApplications => Number("GRAFT_APPLICATIONS", 0) != 0;
-
     /// <summary>Whether to start pods in every order instead of just one.</summary>
     internal static bool HasAllPodOrders => Number("GRAFT_POD_ORDERS", 0) != 0;
 
@@ -27,7 +24,9 @@ internal static class Settings
 
     /// <summary>The release that the upgrade tests start from: <c>GRAFT_RELEASED</c>, or the latest one.</summary>
     internal static string ReleasedCommit =>
-        Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit ? commit : "214203b2";
+        Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit
+            ? commit
+            : File.ReadLines(Path.Join(SourceTree.Root, "tests", "Releases", "commits.txt")).Last();
 
     /// <summary>The number of random scripts used to compare releases.</summary>
     internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 100, all: 100, soak: 200));

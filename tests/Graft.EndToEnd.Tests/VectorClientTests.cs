@@ -5,20 +5,19 @@ namespace Graft.EndToEnd.Tests;
 public sealed class VectorClientTests
 {
     [Fact]
+    [Trait("Needs", "LibsqlJs")]
     public Task A_restored_libsql_file_has_the_same_vectors_and_distances() => AssertAsync("LibsqlJs", "vectors.mjs");
 
     [Fact]
-    public Task The_vector_store_of_Mastra_works_unchanged()
-    {
-        Assert.SkipUnless(Settings.HasAllApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
-        return AssertAsync("MastraJs", "check.mjs");
-    }
+    [Trait("Tier", "Long")]
+    [Trait("Needs", "MastraJs")]
+    public Task The_vector_store_of_Mastra_works_unchanged() => AssertAsync("MastraJs", "check.mjs");
 
     private static async Task AssertAsync(string folder, string program)
     {
         await using var nodes = new GraftNodes();
         var project = new NpmProject(Directory.CreateDirectory(nodes.PathOf(folder)).FullName);
-        await project.InstallAsync(folder, nodes.Bound);
+        project.CopyFrom(folder);
         await nodes.StartAsync(2);
 
         (int code, string output) = await project.RunAsync("node", [program, nodes.Addresses[1]], nodes.Bound);

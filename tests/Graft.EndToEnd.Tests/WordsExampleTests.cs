@@ -31,10 +31,11 @@ public sealed class WordsExampleTests : IDisposable
 
     /// <summary>The client uses only the <c>.proto</c> file and relies on the gRPC library's retries.</summary>
     [Fact]
+    [Trait("Needs", "GrpcJs")]
     public async Task A_program_for_nodejs_counts_each_word_once_although_the_leader_is_killed()
     {
         var program = new NpmProject(_directory);
-        await program.InstallAsync("GrpcJs", Bound);
+        program.CopyFrom("GrpcJs");
         await using WordNodes nodes = await WordNodes.StartAsync(Bound);
         string proto = Path.Join(SourceTree.Root, "src/Graft.Grpc/Protos/graft/v1/graft.proto");
         using var watcher = new GraftGrpcClient(

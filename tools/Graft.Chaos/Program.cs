@@ -39,18 +39,7 @@ if (options.Judged is { } file)
     return wrong.Length == 0 ? 0 : 1;
 }
 
-ReleasedSources? released = null;
-if (options.Released is { } commit)
-{
-    released = await ReleasedSources.OfAsync(commit, CancellationToken.None);
-
-    // Build before entering the namespaces, where packages can't be downloaded.
-    if (!File.Exists(released.Command))
-    {
-        Console.WriteLine($"Building {commit}");
-        await released.BuildAsync("src/Graft.Cli", CancellationToken.None);
-    }
-}
+string? released = options.Released is { } commit ? Prepared.PathOf($"released-cli-{commit}") : null;
 
 if (!NamespaceNetwork.IsInside && options.HasNamespaces != false)
 {

@@ -6,6 +6,7 @@ namespace Graft.EndToEnd.Tests.Programs;
 /// Runs unmodified third-party applications on three machines. Each has its own SQLite files, setup and sessions.
 /// </summary>
 [Trait("Tier", "All")]
+[Trait("Tier", "Long")]
 public sealed class ApplicationTests
 {
     // Number of acknowledged writes to wait for before a machine is killed, and after each failover.
@@ -18,26 +19,29 @@ public sealed class ApplicationTests
         """;
 
     [Fact]
+    [Trait("Needs", "mediawiki")]
     public Task MediaWiki_keeps_acknowledged_writes_when_its_machine_dies() => AssertNothingLostAsync(new MediaWiki());
 
     [Fact]
+    [Trait("Needs", "mediawiki")]
     public Task MediaWiki_installs_itself_and_keeps_its_uploads() => AssertNothingLostAsync(new MediaWikiUploads());
 
     [Fact]
+    [Trait("Needs", "identity")]
     public Task Users_of_an_Identity_site_stay_logged_in() => AssertNothingLostAsync(new IdentitySite());
 
     [Fact]
+    [Trait("Needs", "gitea")]
     public Task Gitea_keeps_acknowledged_writes_on_failover() => AssertNothingLostAsync(new Gitea());
 
     [Fact]
+    [Trait("Needs", "wagtail")]
     public Task Wagtail_keeps_acknowledged_writes_on_failover() => AssertNothingLostAsync(new Wagtail());
 
     private static async Task AssertNothingLostAsync(IApplication application)
     {
-        Assert.SkipUnless(Settings.HasAllApplications, "Runs under ./test --long, or with GRAFT_APPLICATIONS=1.");
         Prerequisite.RequireLinuxX64();
         using CancellationTokenSource bound = HangLimit.Start();
-        await application.InstallAsync(new Installation(bound.Token));
         await using var machines = new ProgramMachines(application);
         using HttpClient browser = AnyMachine.Browse(machines.Ports);
         try

@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>
@@ -46,13 +48,11 @@ internal sealed class Gitea : IApplication
 
         """;
 
-    private string _programs = "";
     private string _token = "";
 
     public string[] Databases => ["gitea.db"];
 
-    public async Task InstallAsync(Installation installation) =>
-        _programs = Path.Join(await installation.CreateAsync("gitea", ["gitea"]), "bin");
+    private static string Folder => Path.Join(Prepared.PathOf("gitea"), "env", "bin");
 
     public void Configure(string directory)
     {
@@ -70,7 +70,7 @@ internal sealed class Gitea : IApplication
             "-c",
             """PATH="$1:$PATH" exec gitea web --config "$PWD/app.ini" --work-path "$PWD" --port "$2" """,
             "sh",
-            _programs,
+            Folder,
             $"{port}",
         ];
 

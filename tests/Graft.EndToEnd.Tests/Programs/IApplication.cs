@@ -9,9 +9,6 @@ internal interface IApplication
     /// <summary>The directories to replicate. If there are any, Graft must discover the databases in them.</summary>
     string[] Directories => [];
 
-    /// <summary>Installs the application. Skips the test if the current user lacks the privileges.</summary>
-    Task InstallAsync(Installation installation);
-
     /// <summary>Writes the settings, which are the same on every machine, into a machine's directory.</summary>
     void Configure(string directory);
 

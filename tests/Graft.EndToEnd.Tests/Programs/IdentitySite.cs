@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.RegularExpressions;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
@@ -22,41 +23,16 @@ internal sealed partial class IdentitySite : IApplication
         """;
 
     private readonly ConcurrentQueue<string> _attempted = new();
-    private string _folder = "";
 
     public string[] Databases => ["home/app.db"];
 
     public string[] Directories => ["home"];
 
-    public async Task InstallAsync(Installation installation) =>
-        _folder = await installation.MakeAsync("identity", async folder =>
-        {
-            // Keep the repository's build settings away from the project.
-            foreach (string file in (string[])["Build.props", "Build.targets", "Packages.props"])
-            {
-                await File.WriteAllTextAsync(
-                    Path.Join(folder, $"Directory.{file}"),
-                    "<Project />",
-                    CancellationToken.None
-                );
-            }
-
-            await File.WriteAllTextAsync(Path.Join(folder, ".editorconfig"), "root = true", CancellationToken.None);
-            await installation.RunAsync(
-                folder,
-                "dotnet",
-                "new webapp --auth Individual --no-restore -n Site -o source".Split(' ')
-            );
-            await installation.RunAsync(
-                folder,
-                "dotnet",
-                "publish source -o site --disable-build-servers -p:CompressionEnabled=false".Split(' ')
-            );
-        });
+    private static string Folder => Prepared.PathOf("identity");
 
     public void Configure(string directory) => File.WriteAllText(Path.Join(directory, "start"), Start);
 
-    public string[] Command(int port) => ["sh", "start", _folder, $"{port}"];
+    public string[] Command(int port) => ["sh", "start", Folder, $"{port}"];
 
     public async Task LogInAsync(HttpClient browser, CancellationToken cancellation)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
@@ -44,16 +45,9 @@ internal sealed class MediaWiki : IApplication
         wfLoadSkin( 'Vector' );
         """;
 
-    private string _program = "";
-
     public string[] Databases => ["wiki.sqlite", "wikicache.sqlite", "wiki_jobqueue.sqlite", "wiki_l10n_cache.sqlite"];
 
-    public async Task InstallAsync(Installation installation)
-    {
-        await installation.InstallAsync("php", "php-cli", "php-sqlite3", "php-intl", "php-mbstring", "php-xml");
-        string folder = await installation.UnpackAsync("mediawiki", "mediawiki", "mediawiki-classes");
-        _program = Path.Join(folder, "usr/share/mediawiki");
-    }
+    private static string Folder => Path.Join(Prepared.PathOf("mediawiki"), "usr/share/mediawiki");
 
     public void Configure(string directory)
     {
@@ -61,7 +55,7 @@ internal sealed class MediaWiki : IApplication
         File.WriteAllText(Path.Join(directory, "start"), Start);
     }
 
-    public string[] Command(int port) => ["sh", "start", _program, Password, $"{port}"];
+    public string[] Command(int port) => ["sh", "start", Folder, Password, $"{port}"];
 
     public async Task LogInAsync(HttpClient browser, CancellationToken cancellation)
     {

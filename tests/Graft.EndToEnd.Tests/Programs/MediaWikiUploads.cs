@@ -44,8 +44,6 @@ internal sealed class MediaWikiUploads : IApplication
 
     public string[] Directories => ["wiki"];
 
-    public Task InstallAsync(Installation installation) => _wiki.InstallAsync(installation);
-
     public void Configure(string directory)
     {
         File.WriteAllText(Path.Join(directory, "start"), Start);

@@ -39,7 +39,7 @@ public sealed class RunUpgradeTests : IAsyncDisposable
             time.sleep(0.05)
         """;
 
-    private readonly GraftNodes _directory = new(BuiltPackages.BuildAllowance);
+    private readonly GraftNodes _directory = new();
     private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
     private readonly ProgramMachine?[] _machines = new ProgramMachine?[3];
     private string[] _uploads = [];
@@ -57,15 +57,13 @@ public sealed class RunUpgradeTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
+    [Trait("Needs", "released-cli-782ee02e")]
     public async Task No_commit_is_lost_and_a_downgrade_works_until_the_last_machine_is_upgraded()
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
-        string old = Environment.GetEnvironmentVariable("GRAFT_RELEASED_PROGRAM")
-            ?? await (await ReleasedSources.OfAsync(BeforeTrees, _directory.Bound)).BuildAsync(
-                "src/Graft.Cli",
-                _directory.Bound
-            );
+        string old = Prepared.PathOf($"released-cli-{BeforeTrees}");
         string current = GraftCommand.Program;
         await StartClusterAsync(old);
 
@@ -88,12 +86,20 @@ public sealed class RunUpgradeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task No_commit_or_upload_is_lost_in_an_upgrade_from_the_latest_release()
+    [Trait("Needs", "released-cli")]
+    public Task No_commit_or_upload_is_lost_in_an_upgrade_from_the_latest_release() =>
+        UpgradeWithUploadsAsync(Settings.ReleasedCommit);
+
+    [Fact]
+    [Trait("Tier", "Long")]
+    [Trait("Needs", "released-cli-ac1acd65")]
+    public Task No_commit_or_upload_is_lost_in_an_upgrade_from_release_0_3_0() => UpgradeWithUploadsAsync("ac1acd65");
+
+    private async Task UpgradeWithUploadsAsync(string commit)
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
-        ReleasedSources released = await ReleasedSources.OfAsync(Settings.ReleasedCommit, _directory.Bound);
-        string old = await released.BuildAsync("src/Graft.Cli", _directory.Bound);
+        string old = Prepared.PathOf($"released-cli-{commit}");
         string current = GraftCommand.Program;
         _uploads = ["media"];
         await StartClusterAsync(old);

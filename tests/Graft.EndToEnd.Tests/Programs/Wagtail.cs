@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.EndToEnd.Tests.Programs;
 
 /// <summary>
@@ -33,17 +35,11 @@ internal sealed class Wagtail : IApplication
 
         """;
 
-    private string _folder = "";
     private string _token = "";
 
     public string[] Databases => ["db.sqlite3"];
 
-    public async Task InstallAsync(Installation installation) =>
-        _folder = await installation.CreateAsync("wagtail", ["wagtail", "gunicorn"], folder =>
-        {
-            string site = Directory.CreateDirectory(Path.Join(folder, "site")).FullName;
-            return installation.RunAsync(site, Path.Join(folder, "bin/wagtail"), "start", "mysite", ".");
-        });
+    private static string Folder => Path.Join(Prepared.PathOf("wagtail"), "env");
 
     public void Configure(string directory)
     {
@@ -51,7 +47,7 @@ internal sealed class Wagtail : IApplication
         File.WriteAllText(Path.Join(directory, "start"), Start);
     }
 
-    public string[] Command(int port) => ["sh", "start", _folder, Password, $"{port}"];
+    public string[] Command(int port) => ["sh", "start", Folder, Password, $"{port}"];
 
     public async Task LogInAsync(HttpClient browser, CancellationToken cancellation)
     {

@@ -4,7 +4,8 @@ namespace Graft.Testing;
 
 /// <summary>The one wall-clock limit of the test suite. It only turns a hang into a failure with diagnostics.</summary>
 /// <remarks>
-/// The limit is far above what any test needs on a slow, busy machine, so a passing test never depends on it.
+/// The limit is far above what any test needs, so a passing test never depends on it. <see cref="TestWatchdog"/> ends
+/// a test that ignores the limit.
 /// <c>GRAFT_TEST_TIMEOUT_MINUTES</c> changes it: lower it to debug a hang, or raise it for a long soak.
 /// </remarks>
 internal static class HangLimit
@@ -13,7 +14,7 @@ internal static class HangLimit
     internal static TimeSpan Duration { get; } =
         TimeSpan.FromMinutes(
             double.Parse(
-                Environment.GetEnvironmentVariable("GRAFT_TEST_TIMEOUT_MINUTES") ?? "20",
+                Environment.GetEnvironmentVariable("GRAFT_TEST_TIMEOUT_MINUTES") ?? "5",
                 CultureInfo.InvariantCulture
             )
         );

@@ -5,7 +5,8 @@ namespace Graft.Testing;
 /// <c>all</c> and <c>long</c>.
 /// </summary>
 /// <remarks>
-/// The default tier leaves out every test that has <c>[Trait("Tier", "All")]</c>, unless a filter selects it.
+/// The default tier leaves out every test that has <c>[Trait("Tier", "All")]</c>, and <c>--all</c> every test that
+/// also has <c>[Trait("Tier", "Long")]</c>, unless a filter selects it.
 /// <c>GRAFT_TEST_SIZE=quick</c> selects the default tier's sizes in any tier.
 /// </remarks>
 internal static class TestTier

@@ -1,5 +1,4 @@
 using Graft.Data;
-using Graft.Testing;
 
 namespace Graft.Chaos;
 
@@ -15,7 +14,7 @@ internal sealed class DatabaseRun : LayerRun
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(5);
 
     private readonly History _history;
-    private readonly ReleasedSources? _released;
+    private readonly string? _released;
     private readonly bool _hasLogins;
     private ClusterLogin? _login;
     private Rollout? _rollout;
@@ -25,7 +24,7 @@ internal sealed class DatabaseRun : LayerRun
     private DatabaseClient? _judge;
     private ChangeSubscribers? _subscribers;
 
-    internal DatabaseRun(ChaosOptions options, MachineNetwork network, ReleasedSources? released)
+    internal DatabaseRun(ChaosOptions options, MachineNetwork network, string? released)
         : base(options, network)
     {
         _released = released;
@@ -36,7 +35,7 @@ internal sealed class DatabaseRun : LayerRun
     }
 
     protected override IReadOnlyList<string> InstalledAtFirst =>
-        _released is null ? base.InstalledAtFirst : [Environment.ProcessPath!, _released.Command];
+        _released is null ? base.InstalledAtFirst : [Environment.ProcessPath!, _released];
 
     private ClusterCommands Commands => new(Machines, Nodes);
 

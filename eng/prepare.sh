@@ -1,0 +1,149 @@
+#!/usr/bin/env bash
+# Builds or downloads what tests need, and writes the path of each result to the file artifacts/prepared/ITEM.
+# ./test calls this for the items that the selected tests declare with [Trait("Needs", "ITEM")].
+#
+#   eng/prepare.sh ITEM...
+set -euo pipefail
+
+# shellcheck source=eng/common.sh
+source "${BASH_SOURCE[0]%/*}/common.sh"
+cd "$root"
+
+# At its default level, xz takes more than a minute for each Debian package (dpkg-deb(1), ENVIRONMENT). Older versions
+# of dpkg-deb know only the level.
+export DPKG_DEB_COMPRESSOR_TYPE=gzip DPKG_DEB_COMPRESSOR_LEVEL=1 MSBUILDDISABLENODEREUSE=1
+
+# cached NAME COMMAND...
+# Sets $path to a directory that the command has filled, in this or an earlier run. An interrupted command is redone.
+cached() {
+  path=$root/artifacts/downloads/$1
+  if [[ ! -f $path/.made ]]; then
+    rm -rf "$path"
+    mkdir -p "$path"
+    (cd "$path" && "${@:2}")
+    touch "$path/.made"
+  fi
+}
+
+install_conda() {
+  micromamba create --yes --quiet --no-rc --prefix "$PWD/env" --override-channels --channel conda-forge "$@"
+}
+
+install_npm() {
+  cp "$1/package.json" "$1/package-lock.json" .
+  npm ci --ignore-scripts --no-audit --no-fund
+}
+
+# Extracts Debian packages without starting their services.
+unpack_debian() {
+  local package
+  apt-get download -qq "$@"
+  for package in *.deb; do
+    dpkg -x "$package" .
+  done
+}
+
+create_wagtail_site() {
+  install_conda wagtail gunicorn
+  mkdir env/site
+  env/bin/wagtail start mysite env/site
+}
+
+create_identity_site() {
+  # Keep the repository's build settings away from the project.
+  echo '<Project />' | tee Directory.{Build.props,Build.targets} >Directory.Packages.props
+  echo 'root = true' >.editorconfig
+  dotnet new webapp --auth Individual --no-restore -n Site -o source
+  dotnet publish source -o site --disable-build-servers -p:CompressionEnabled=false
+}
+
+# Tests of upgrades depend on a package's layout and scripts. Trimming and precompiling the old program change neither,
+# and take several minutes. The compiler's options must match those of build_released.
+extract_release() {
+  git -C "$root" archive "$1" | tar -x
+  sed -i.original -e 's/PublishTrimmed=true/PublishTrimmed=false/' \
+    -e 's/PublishReadyToRun=true/PublishReadyToRun=false -p:GenerateDocumentationFile=false -p:Nullable=annotations/' \
+    package
+}
+
+# build_released PROJECT
+# Builds in the tree that the release's ./package uses, so that each library is compiled only once.
+build_released() {
+  local tree=$path/artifacts/published/Graft.Cli-linux-x64-build
+  (cd "$path" && dotnet build "$1" --configuration Release "${without_checks[@]}" -p:NuGetAudit=false \
+    -p:GenerateDocumentationFile=false -p:DebugType=none -p:ArtifactsPath="$tree")
+  path=$tree/bin/${1##*/}/release/${1##*/}.dll
+}
+
+# Adds the test that ReleasedNodesTests runs in both versions. Up to 0.4.0, the rule sets were members of SqlRules.
+add_comparison_test() {
+  local file=tests/Graft.Sqlite.Tests/Releases/DecidedCommands.cs owner=RuleSets text
+  [[ -f $path/src/Graft.Sqlite/Engines/RuleSets.cs ]] || owner=SqlRules
+  text=$(sed "s/RuleSets\./$owner./" $file)
+  mkdir -p "$path/${file%/*}"
+  cmp -s - "$path/$file" <<<"$text" || echo "$text" >"$path/$file"
+}
+
+# prepare ITEM
+# Sets $path to the result.
+prepare() {
+  local project
+  [[ $1 != released-* ]] || cached "graft-${1#released-*-}" extract_release "${1#released-*-}"
+  case $1 in
+    archive | deb | image | tool) path=$(./package "$1" | tail -n 1) ;;
+    nuget)
+      path=$(./package nuget | tail -n 1)
+      # The package cache of NuGetPackageTests would keep the files of the previous build.
+      rm -rf artifacts/downloads/nuget-cache/graft*
+      ;;
+    aot)
+      # Trimming and AOT warnings are errors here. ./test has already built the libraries.
+      dotnet publish tools/Graft.AotProcess --output artifacts/aot --no-dependencies \
+        --runtime "$(dotnet msbuild tools/Graft.AotProcess -getProperty:NETCoreSdkPortableRuntimeIdentifier)" \
+        -p:BuildProjectReferences=false -p:PublishAot=true -p:Optimize=false -p:NativeDebugSymbols=false \
+        -p:RunAnalyzers=false
+      path=$root/artifacts/aot
+      ;;
+    released-cli-*) build_released src/Graft.Cli ;;
+    released-deb-*) path=$("$path/package" deb | tail -n 1) ;;
+    released-tests-*)
+      add_comparison_test
+      build_released tests/Graft.Sqlite.Tests
+      ;;
+    *Js)
+      project=$root/tests/Graft.EndToEnd.Tests/$1
+      cached "$1-$(git hash-object "$project/package-lock.json")" install_npm "$project"
+      ;;
+    helm) cached helm-4.2.0 install_conda kubernetes-helm=4.2.0 ;;
+    seaweedfs) cached seaweedfs-4.18 install_conda seaweedfs=4.18 ;;
+    # Debian 12 has promtool in the prometheus package, and later releases package it separately. conda-forge lacks it.
+    promtool) cached "$1" unpack_debian '?or(?exact-name(promtool),?exact-name(prometheus))' ;;
+    mediawiki)
+      local php=(php-cli php-sqlite3 php-intl php-mbstring php-xml)
+      dpkg --status "${php[@]}" >/dev/null ||
+        DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${php[@]}"
+      cached "$1" unpack_debian mediawiki mediawiki-classes
+      ;;
+    gitea) cached "$1" install_conda gitea ;;
+    wagtail) cached "$1" create_wagtail_site ;;
+    identity) cached "$1" create_identity_site ;;
+    *)
+      echo "There is no item '$1'. The function 'prepare' in eng/prepare.sh lists the items." >&2
+      exit 2
+      ;;
+  esac
+}
+
+mkdir -p artifacts/prepared
+for item in "$@"; do
+  rm -f "artifacts/prepared/$item"
+  case $item in
+    archive | deb | image | tool | nuget | released-deb-* | promtool | mediawiki | gitea | wagtail | identity)
+      # On other platforms, the tests that need these are skipped.
+      [[ $(uname -sm) == "Linux x86_64" ]] || continue
+      ;;
+  esac
+  echo "Preparing $item (after $SECONDS s)"
+  prepare "$item"
+  echo "$path" >"artifacts/prepared/$item"
+done
