@@ -143,9 +143,17 @@ public sealed class LostClusterTests : IDisposable
         await using var machines = new ThreeMachines { CommandTimeout = "5m" };
         await machines.TypeAsync(0, $"{Initialize}\n{Configure()}");
         machines.CopySettings();
+        const string Flags = "GRAFT_ARGS=--election-timeout=3s";
+        foreach (int machine in Enumerable.Range(0, ThreeMachines.Count))
+        {
+            // The operator saved the first machine's file, so the others must not keep its address.
+            await machines.TypeAsync(machine, "echo GRAFT_LISTEN=10.0.0.1:8080 > /etc/default/graft");
+            await machines.TypeAsync(machine, $"echo {Flags} >> /etc/default/graft");
+        }
 
         await RebuildAsync(machines, Start);
 
+        Assert.Contains(Flags, await machines.TypeAsync(1, "cat /etc/default/graft"), StringComparison.Ordinal);
         Assert.Equal(
             await File.ReadAllTextAsync(Path.Join(release, "archive-people.csv"), _bound.Token),
             await machines.TypeAsync(
