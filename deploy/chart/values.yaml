@@ -12,6 +12,7 @@ tlsSecretName: ""
 # Use an odd number. Before you scale down, remove the nodes from the cluster (docs/operations/kubernetes.md).
 replicas: 3
 
+# The size of each volume. To raise it after installation, see "Grow the volumes" in docs/operations/kubernetes.md.
 storage: 10Gi
 # Leave empty to use the default storage class.
 storageClass: ""
