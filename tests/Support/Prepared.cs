@@ -1,6 +1,6 @@
 namespace Graft.Testing;
 
-/// <summary>Finds the packages, released versions and third-party programs that <c>eng/prepare.sh</c> provides.</summary>
+/// <summary>Finds the packages, releases and third-party programs that <c>eng/prepare.sh</c> provides.</summary>
 /// <remarks>
 /// A test or its class declares each item with <c>[Trait("Needs", ITEM)]</c>, and <c>./test</c> prepares the items of
 /// the selected tests before any test starts.
