@@ -62,15 +62,14 @@ projects_matching() {
 # Writes a solution with these test projects, and prints its path.
 write_solution() {
   local name
-  mkdir -p artifacts
   {
     echo "<Solution>"
     for name in "$@"; do
-      echo "  <Project Path=\"../tests/$name/$name.csproj\" />"
+      echo "  <Project Path=\"../../../tests/$name/$name.csproj\" />"
     done
     echo "</Solution>"
-  } >artifacts/tests.slnx
-  echo artifacts/tests.slnx
+  } >"$logs/tests.slnx"
+  echo "$logs/tests.slnx"
 }
 
 # Installs the programs that ./test --all needs, with apt-get. That requires root; otherwise it prints the command.

@@ -12,7 +12,7 @@ namespace Graft.EndToEnd.Tests;
 /// <c>GRAFT_REWRITE=1 ./test --all --filter-class '*SessionTests'</c> updates the transcripts with the actual output;
 /// review the diff. <c>GRAFT_SESSION=sql</c> runs only that session.
 /// </remarks>
-public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<SessionTests.Runs>
+public sealed class SessionTests
 {
     // The working directory as shown in transcripts.
     private const string Home = "/home/ann";
@@ -45,7 +45,7 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
     {
         Assert.SkipUnless(name != Upgrade || HasOtherSqlite, "This machine has no libsqlite3.so.0.");
         string file = Path.Join(Folder, $"{name}.txt");
-        (PageCommand Command, string Real)[] all = await runs.OfAsync(name);
+        (PageCommand Command, string Real)[] all = await RunAsync(file);
         if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1")
         {
             await File.WriteAllTextAsync(
@@ -77,57 +77,22 @@ public sealed class SessionTests(SessionTests.Runs runs) : IClassFixture<Session
     private static string WithEnd(string output) =>
         output.Length == 0 || output.EndsWith('\n') ? output : $"{output}\n";
 
-    /// <summary>
-    /// Runs three sessions at a time. A session mostly starts processes, which keeps one core busy, and sometimes waits
-    /// for nodes.
-    /// </summary>
-    public sealed class Runs : IDisposable
+    private static async Task<(PageCommand, string)[]> RunAsync(string file)
     {
-        private readonly SemaphoreSlim _turns = new(3);
-        private readonly Dictionary<string, Task<(PageCommand, string)[]>> _all;
-
-        public Runs() =>
-            _all = Names
-                .Where(static name => name.Data != Upgrade || HasOtherSqlite)
-                .ToDictionary(static name => name.Data, name => RunAsync(name.Data), StringComparer.Ordinal);
-
-        public void Dispose() => _turns.Dispose();
-
-        internal Task<(PageCommand Command, string Real)[]> OfAsync(string name) => _all[name];
-
-        private async Task<(PageCommand, string)[]> RunAsync(string name)
-        {
-            await _turns.WaitAsync(CancellationToken.None);
-            try
-            {
-                using var bound = new CancellationTokenSource(HangLimit.Duration);
-                PageCommand[] commands =
-                [
-                    .. PageCommand.Of(
-                        new MarkdownBlock(
-                            "console",
-                            "",
-                            await File.ReadAllTextAsync(Path.Join(Folder, $"{name}.txt"), bound.Token)
-                        )
-                    ),
-                ];
-                using var session = new PageSession();
-                Array.ForEach(commands, session.Type);
-                return
-                [
-                    .. commands.Zip(await session.RunAsync(bound.Token), (command, outcome) =>
-                        (
-                            command,
-                            WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))
-                                + (outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")
-                        )
-                    ),
-                ];
-            }
-            finally
-            {
-                _turns.Release();
-            }
-        }
+        using CancellationTokenSource bound = HangLimit.Start();
+        string transcript = await File.ReadAllTextAsync(file, bound.Token);
+        PageCommand[] commands = [.. PageCommand.Of(new MarkdownBlock("console", "", transcript))];
+        using var session = new PageSession();
+        Array.ForEach(commands, session.Type);
+        return
+        [
+            .. commands.Zip(await session.RunAsync(bound.Token), (command, outcome) =>
+                (
+                    command,
+                    WithEnd(outcome.Output.Replace(session.Root, Home, StringComparison.Ordinal))
+                        + (outcome.Status == 0 || command.Text.StartsWith('#') ? "" : $"[{outcome.Status}]\n")
+                )
+            ),
+        ];
     }
 }
