@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
 
@@ -10,9 +11,7 @@ namespace Graft.EndToEnd.Tests;
 [Trait("Needs", "RqliteJs")]
 public sealed class RqliteClientTests : IAsyncDisposable
 {
-    private readonly CancellationTokenSource _bound = CancellationTokenSource.CreateLinkedTokenSource(
-        TestContext.Current.CancellationToken
-    );
+    private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly List<ExampleProcess> _nodes = [];
     private readonly List<string> _addresses = [];
     private readonly string _root = Directory.CreateTempSubdirectory("graft-rqlite-").FullName;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Graft.Consensus;
 using Graft.Network.Tests.Codecs;
+using Graft.Testing;
 
 namespace Graft.Network.Tests.Sockets;
 
@@ -13,7 +14,7 @@ public sealed class PolledStreamTests : IDisposable
     private const int BufferBytes = 16 << 10;
 
     // Cancels any operation that hangs.
-    private readonly CancellationTokenSource _cut = new(TimeSpan.FromSeconds(60));
+    private readonly CancellationTokenSource _cut = HangLimit.Start();
     private readonly Socket _other;
     private readonly PolledStream _stream;
 
