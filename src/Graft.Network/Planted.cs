@@ -19,4 +19,5 @@ internal static partial class Planted
     internal const bool UnresolvedForgotten = Id == nameof(UnresolvedForgotten); // I06
     internal const bool ExpiredSessionKept = Id == nameof(ExpiredSessionKept); // I06
     internal const bool OlderLogTaken = Id == nameof(OlderLogTaken); // thesis §3.8
+    internal const bool CopyEvictsOriginal = Id == nameof(CopyEvictsOriginal); // M04
 }

@@ -89,6 +89,7 @@ internal static partial class Planted
     internal const bool MissingGroupsUnsettled = Id == nameof(MissingGroupsUnsettled); // thesis §3.8
     internal const bool LostIndexesReused = Id == nameof(LostIndexesReused); // I06
     internal const bool ReturnUnseenAtRest = Id == nameof(ReturnUnseenAtRest); // B07
+    internal const bool VerdictForgotten = Id == nameof(VerdictForgotten); // node.md, R11
 
     // Leader priorities and state machine versions.
     internal const bool PriorityUndoesTransfer = Id == nameof(PriorityUndoesTransfer); // node.md, L3

@@ -104,6 +104,7 @@ public sealed class JoiningTests
 
                 world.Disks["c"] = MemoryCluster.CopyOf(world.Disks["b"]);
                 world.Network.Cut("a", "b");
+                world.Network.Cut("c", "b");
 
                 GraftNode second = await world.StartAsync("c", "a");
 

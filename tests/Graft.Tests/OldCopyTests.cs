@@ -106,22 +106,57 @@ public sealed class OldCopyTests
             }
         });
 
-    [Fact]
-    public void Of_two_nodes_on_copies_of_a_directory_one_stops() =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_stale_directory_stays_refused_until_it_is_recovered(bool isMarkerTorn) =>
         MemoryCluster.Play(async world =>
         {
-            (string node, string _) = await StartAsync(world);
-            world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks[node]);
-            GraftNode original = world.Nodes[node];
-            Task<GraftNode> starting = world.StartAsync("copy");
+            await RollBackAsync(world);
+            await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("b"));
+            await world.StopAsync("a");
+            if (isMarkerTorn)
+            {
+                world.Disks["b"].Delete("outdated");
+                world.Disks["b"].Open("outdated", DiskAccess.Create).Dispose();
+            }
 
-            await world.World.UntilAsync(
-                () => original.Failed.IsCompleted || starting.IsFaulted,
-                "one of them has ended"
+            DirectoryListing before = LogTools.Describe(world.Disks["b"]);
+            await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("b"));
+            Assert.Equal(before.Incarnation, LogTools.Describe(world.Disks["b"]).Incarnation);
+
+            ClusterRecovery.Recover(world.Disks["b"], [], new RecoveryOptions { Drawn = 7 });
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(await world.StartAsync("b"), "after"));
+        });
+
+    [Fact]
+    public void A_node_keeps_committed_entries_that_the_leader_has_lost() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.TrailingEntries = 0;
+            await RollBackAsync(world);
+            world.Silence("a");
+            await world.StartAsync("b");
+            await world.StartAsync("c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await MemoryCluster.WriteAsync(world.Nodes["c"], "later");
+            if (!world.Nodes["c"].Group().IsLeader)
+            {
+                await world.Leader.Group().TransferLeadershipAsync(world.Nodes["c"].Id);
+            }
+
+            world.Network.Heal("a", "c");
+            GraftNode keeper = world.Nodes["a"];
+            await world.World.UntilAsync(() => keeper.Group().Divergence is not null, "the conflict is reported");
+            await MemoryCluster.WriteAsync(world.Leader, "last");
+            await world.Leader.Group().TakeSnapshotAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+
+            Assert.Equal(["before", "paid"], world.Machines["a"].Applied);
+            Assert.False((await keeper.StatusAsync()).IsReady);
+            Assert.Contains(await world.Leader.AskPeersAsync(TimeSpan.FromSeconds(1)), static report =>
+                report.Vitals?.Trouble.Contains("lost acknowledged writes", StringComparison.Ordinal) == true
             );
-
-            Exception? why = original.Failed.IsCompleted ? await original.Failed : starting.Exception!.InnerException;
-            Assert.IsType<OutdatedDirectoryException>(why);
         });
 
     [Fact]
@@ -158,6 +193,17 @@ public sealed class OldCopyTests
         Assert.True(hellos.TryHold(new GroupId(1), Vote()));
         Assert.Empty(sent);
         Assert.True(hellos.Ended.IsCompleted);
+    }
+
+    // Leaves only "a" running, with a write that "c" has missed and that "b" has acknowledged and forgotten.
+    private static async Task RollBackAsync(MemoryCluster world)
+    {
+        await StartAsync(world);
+        MemoryDisk old = MemoryCluster.CopyOf(world.Disks["b"]);
+        await world.StopAsync("c");
+        await MemoryCluster.WriteAsync(world.Nodes["a"], "paid");
+        await world.StopAsync("b");
+        world.Disks["b"] = old;
     }
 
     private static Message Vote() =>

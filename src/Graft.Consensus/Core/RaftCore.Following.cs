@@ -38,6 +38,12 @@ public sealed partial class RaftCore
                 return StepOutcome.ContradictsCommitted;
             }
 
+            // An append without entries can reveal a conflict too.
+            if (m.EntryCount == 0 && previous.Index >= _log.Base.Index && !_log.Contains(previous))
+            {
+                return StepOutcome.ContradictsCommitted;
+            }
+
             if (m.Last <= _commit)
             {
                 OweAcknowledgement(follower, m);

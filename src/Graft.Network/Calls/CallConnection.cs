@@ -96,6 +96,7 @@ public sealed class CallConnection : IAsyncDisposable
             Expected = options.Expected,
             Advertised = options.Advertised,
             Epoch = options.Epoch,
+            Log = options.Log,
             Target = options is { BindsProofToAddress: true, Credential: not null } ? address : null,
         };
         Dialed dialed = await Dialer.DialAsync(

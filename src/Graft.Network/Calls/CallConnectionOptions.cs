@@ -25,6 +25,9 @@ public sealed record CallConnectionOptions
     /// <inheritdoc cref="Hello.Epoch"/>
     public Epoch Epoch { get; init; }
 
+    /// <inheritdoc cref="Hello.Log"/>
+    internal LogExtent Log { get; init; }
+
     /// <summary>The credential to authenticate with, or null for no authentication.</summary>
     public Credential? Credential { get; init; }
 

@@ -91,14 +91,13 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
 
             if (hello is { Kind: ConnectionKind.Peer, Node: { } node })
             {
-                var peerRecord = new PeerRecord(hello.Incarnation, hello.Log);
-                if (_peerRecords.Count < PeerRecordsMax || _peerRecords.ContainsKey(node))
-                {
-                    _peerRecords[node] = peerRecord;
-                }
-
+                var peerRecord = new PeerRecord(hello.Incarnation, hello.Log, hello.Advertised);
                 _receivers.TryGetValue(node, out older);
                 _receivers[node] = served.Receiver = new PeerReceiver(endpoint, served.Connection, hello, peerRecord);
+                if ((hello.Features & WireFeatures.Provisional) == 0)
+                {
+                    Remember_NeedsLock(served.Receiver);
+                }
             }
         }
 
@@ -116,6 +115,42 @@ internal sealed class AcceptedConnections(Endpoint endpoint)
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Remembers a peer's handshake once the peer takes part in the cluster. Until then, another node may refuse it as
+    /// a copy, and its record would make the original look stale.
+    /// </summary>
+    /// <returns>False if a newer connection has replaced this one.</returns>
+    internal bool TryConfirm(PeerReceiver receiver)
+    {
+        lock (_gate)
+        {
+            if (_receivers.GetValueOrDefault(receiver.Node) != receiver)
+            {
+                return false;
+            }
+
+            Remember_NeedsLock(receiver);
+            return true;
+        }
+    }
+
+    private void Remember_NeedsLock(PeerReceiver receiver)
+    {
+        if (_peerRecords.Count < PeerRecordsMax || _peerRecords.ContainsKey(receiver.Node))
+        {
+            _peerRecords[receiver.Node] = receiver.Record;
+        }
+    }
+
+    /// <summary>Returns the record of a node's latest process that took part in the cluster, or null.</summary>
+    internal PeerRecord? FindRecord(NodeId node)
+    {
+        lock (_gate)
+        {
+            return _peerRecords.GetValueOrDefault(node);
+        }
     }
 
     // Reject the node if we have seen a later incarnation of it, or if it has previously reported a longer log. Such a

@@ -13,6 +13,7 @@ internal sealed class Acceptor
     private readonly Endpoint _endpoint;
     private readonly EndpointOptions _options;
     private readonly AcceptedConnections _connections;
+    private readonly CopyDetector _copies;
     private readonly ByteBudget _peerFrames;
     private readonly ByteBudget _callFrames;
     private IListener? _listener;
@@ -22,6 +23,7 @@ internal sealed class Acceptor
     internal Acceptor(Endpoint endpoint, AcceptedConnections connections)
     {
         (_endpoint, _options, _connections) = (endpoint, endpoint.Options, connections);
+        _copies = new CopyDetector(endpoint, connections);
         _peerFrames = new ByteBudget(int.MaxValue, _options.UnfinishedBytesMax);
         _callFrames = new ByteBudget(int.MaxValue, _options.UnfinishedBytesMax);
     }
@@ -212,7 +214,8 @@ internal sealed class Acceptor
 
             hello = hello is null ? null : hello with { RemoteName = connection.RemoteName };
             _connections.RecordHello(served, hello);
-            refusal ??= _endpoint.Host.Judge(hello!, connection.PeerNames) ?? _connections.Admit(served, hello!);
+            refusal ??= _endpoint.Host.Judge(hello!, connection.PeerNames) ?? await _copies.CheckAsync(hello!);
+            refusal ??= _connections.Admit(served, hello!);
             await ReplyAsync(connection, hello, refusal, proof);
             if (refusal is null)
             {
@@ -338,6 +341,7 @@ internal sealed class Acceptor
             Advertised = _endpoint.Advertised,
             ElectionTimeout = _options.ElectionTimeout,
             Proof = proof,
+            Start = _endpoint.Host.Log.Start,
         };
         await Dialer.WriteFrameAsync(
             connection.Output,
@@ -359,7 +363,7 @@ internal sealed class Acceptor
 
         _endpoint.Host.PeerHeard(receiver.Node, hello.Incarnation, hello.Advertised);
         _endpoint.FindPeer(receiver.Node)?.TryAtOnce();
-        string? error = await receiver.RunAsync(reader, _peerFrames);
+        string? error = await receiver.RunAsync(reader, _peerFrames, _connections.TryConfirm);
         _connections.Unregister(receiver);
         return receiver.IsRetired ? null : error;
     }

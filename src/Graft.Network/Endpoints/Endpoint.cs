@@ -74,6 +74,9 @@ public sealed class Endpoint : IAsyncDisposable
     /// </summary>
     internal Func<NodeId, bool>? AcknowledgesPing { get; init; }
 
+    /// <summary>Returns whether this node is <see cref="WireFeatures.Provisional"/>. Invoked on any thread.</summary>
+    internal Func<bool> IsProvisional { get; init; } = static () => false;
+
     internal EndpointOptions Options { get; }
 
     internal INetwork Network { get; }

@@ -298,7 +298,7 @@ public sealed class PeerLink
                 Expected = Node,
                 Advertised = _endpoint.Advertised,
                 Epoch = _endpoint.Host.Epoch,
-                Features = WireFeatures.All,
+                Features = WireFeatures.All | (_endpoint.IsProvisional() ? WireFeatures.Provisional : 0),
                 Log = _endpoint.Host.Log,
             };
             dialed = await Dialer.DialAsync(
@@ -332,6 +332,7 @@ public sealed class PeerLink
                     new NetworkEvent(NetworkEventKind.LinkFailed, address.ToString(), Node, exception.Message)
                     {
                         IsRoutine = isRoutine,
+                        Refusal = (exception as HelloRefusedException)?.Refusal.Code,
                     }
                 );
             }
@@ -350,7 +351,7 @@ public sealed class PeerLink
         OnConnected(dialed);
         if ((dialed.Welcome.Features & WireFeatures.ReportsDurable) != 0)
         {
-            outbox.Durable = () => _endpoint.Host.Log.Durable;
+            outbox.Durable = () => _endpoint.IsProvisional() ? 0 : _endpoint.Host.Log.Durable;
         }
 
         try

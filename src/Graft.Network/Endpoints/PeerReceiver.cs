@@ -24,6 +24,8 @@ internal sealed class PeerReceiver
 
     internal NodeId Node => _ends.From;
 
+    internal PeerRecord Record => _record;
+
     /// <summary>The timestamp at which the connection was accepted.</summary>
     internal long AcceptedAt { get; }
 
@@ -55,11 +57,12 @@ internal sealed class PeerReceiver
     }
 
     /// <returns>The error that closed the connection, or null if the peer disconnected normally.</returns>
-    internal async Task<string?> RunAsync(FrameReader reader, ByteBudget unfinished)
+    internal async Task<string?> RunAsync(FrameReader reader, ByteBudget unfinished, Predicate<PeerReceiver> confirm)
     {
         using var fragments = new FragmentBuffer(unfinished);
         using var watch = new ConnectionWatch(_endpoint.Time, _connection, _endpoint.Options.SilenceMax);
         string? error = null;
+        bool isConfirmed = false;
         reader.OnBytes = () =>
         {
             watch.Touch();
@@ -67,6 +70,15 @@ internal sealed class PeerReceiver
         };
         while (error is null && await reader.MoveNextAsync())
         {
+            if (!isConfirmed && reader.Header.Type != FrameType.Ping)
+            {
+                isConfirmed = confirm(this);
+                if (!isConfirmed)
+                {
+                    break;
+                }
+            }
+
             switch (reader.Header.Type)
             {
                 case FrameType.Ping:

@@ -10,10 +10,14 @@ namespace Graft.Network;
 /// A peer that later reports an earlier incarnation or a shorter log has an older copy of its data directory, or a disk
 /// that lost acknowledged writes. Such a peer has forgotten votes and acknowledgments.
 /// </remarks>
-internal sealed class PeerRecord(Incarnation incarnation, LogExtent log)
+internal sealed class PeerRecord(Incarnation incarnation, LogExtent log, NodeAddress? advertised)
 {
     private ulong _durable = log.Durable;
     private long _heardAt;
+
+    internal NodeInstance Instance => new(incarnation, log.Start);
+
+    internal NodeAddress? Advertised => advertised;
 
     /// <summary>The timestamp at which bytes were last received from the peer.</summary>
     internal long HeardAt

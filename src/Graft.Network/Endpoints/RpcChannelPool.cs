@@ -66,6 +66,7 @@ internal sealed class RpcChannelPool(Endpoint endpoint)
             Expected = node,
             Advertised = endpoint.Advertised,
             Epoch = endpoint.Host.Epoch,
+            Log = endpoint.Host.Log,
             Credential = endpoint.Host.Credential,
             ConnectTimeout = limits.ConnectTimeout,
             HelloTimeout = limits.HelloTimeout,

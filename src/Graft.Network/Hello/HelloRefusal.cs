@@ -11,10 +11,11 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     public const int TextBytesMax = 512;
 
     /// <summary>Whether the refusal is transient, so the same handshake may succeed later.</summary>
-    public bool IsPassing => Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady;
+    public bool IsPassing =>
+        Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady or RefusalCode.NodeIdInUse;
 
     /// <summary>Whether the refusal is expected while a node starts or stops.</summary>
-    internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady;
+    internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady or RefusalCode.NodeIdInUse;
 
     public override string ToString() => $"{Code}: {Text}";
 }

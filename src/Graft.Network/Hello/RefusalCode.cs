@@ -62,4 +62,15 @@ public enum RefusalCode : ushort
     /// batches.
     /// </summary>
     OlderLog = 12,
+
+    /// <summary>
+    /// The member with the sender's node ID has just responded from another process, so the sender runs on a copy of
+    /// that member's data directory. Values: the incarnations.
+    /// </summary>
+    CopiedDirectory = 13,
+
+    /// <summary>
+    /// Another process may still be running with the sender's node ID; retry later. Both values are zero.
+    /// </summary>
+    NodeIdInUse = 14,
 }

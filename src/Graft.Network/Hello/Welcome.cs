@@ -33,4 +33,7 @@ public sealed record Welcome
     /// The proof that the acceptor knows the sender's credential. Empty if the acceptor did not challenge the sender.
     /// </summary>
     public ReadOnlyMemory<byte> Proof { get; init; }
+
+    /// <summary>The acceptor's <see cref="LogExtent.Start"/>. Zero for releases up to 0.4.0.</summary>
+    internal ulong Start { get; init; }
 }

@@ -12,6 +12,12 @@ internal static class WireFeatures
     /// <summary>The dialing side of a peer connection may send a batch in fragment frames.</summary>
     internal const ulong Fragments = 2;
 
+    /// <summary>
+    /// The dialing node is still waiting for its peers to check its data directory. The acceptor must not remember the
+    /// hello until the node sends more than pings. This bit is not negotiated.
+    /// </summary>
+    internal const ulong Provisional = 4;
+
     /// <summary>All features that this build supports.</summary>
     internal const ulong All = ReportsDurable | Fragments;
 }

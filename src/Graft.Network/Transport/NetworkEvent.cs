@@ -17,6 +17,9 @@ public readonly record struct NetworkEvent(NetworkEventKind Kind, string Remote,
 
     /// <summary>Whether the event is expected while a node starts or stops.</summary>
     internal bool IsRoutine { get; init; }
+
+    /// <summary>The code with which a peer refused this node's link, if it did.</summary>
+    internal RefusalCode? Refusal { get; init; }
 }
 
 /// <summary>The kind of a <see cref="NetworkEvent"/>.</summary>

@@ -120,6 +120,11 @@ internal static class HelloCodec
         writer.Write(welcome.Proof.IsEmpty ? (byte)0 : HasProof);
         writer.Write(welcome.Proof.Span);
         writer.Write((uint)Math.Clamp(welcome.ElectionTimeout.TotalMicroseconds, 0, uint.MaxValue));
+        if (welcome.Start != 0)
+        {
+            writer.Write(welcome.Start);
+        }
+
         return writer.Position;
     }
 
@@ -140,6 +145,7 @@ internal static class HelloCodec
                     ? reader.ReadBytes(LoginKeys.Size).ToArray()
                     : default,
             ElectionTimeout = TimeSpan.FromMicroseconds(reader.Remaining >= sizeof(uint) ? reader.ReadUInt32() : 0),
+            Start = reader.Remaining >= sizeof(ulong) ? reader.ReadUInt64() : 0,
         };
         return reader.HasFailed || welcome.Incarnation == Incarnation.Unknown ? null : welcome;
     }

@@ -245,7 +245,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _log.FollowCore();
         foreach (ReceivedMessage message in inputs.Messages)
         {
-            _log.Step(message, now);
+            _comparison.LogGuard.Step(_log, message, now);
         }
 
         HandleDiskResults(inputs, now);

@@ -127,7 +127,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
     }
 
     /// <summary>Passes a message to the core, and stores the entries that the core accepts.</summary>
-    internal void Step(ReceivedMessage received, Instant now)
+    internal StepOutcome Step(ReceivedMessage received, Instant now)
     {
         // Entries already in the log are in memory or on disk. Count them before stepping the core, because afterward
         // the core's log contains the new entries too.
@@ -146,7 +146,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         if (outcome != StepOutcome.Accepted || known == entries.Length || !_core.Log.Contains(entries[known].Id))
         {
             received.Release();
-            return;
+            return outcome;
         }
 
         // The new entries may replace others that, after a restart, are only on disk. In that case the tail's start
@@ -168,11 +168,12 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
         if (Planted.KeptEntriesHoldFrames)
         {
             _tail.Append(accepted, received);
-            return;
+            return outcome;
         }
 
         _tail.AppendCopy(accepted, RentBlock(EntryTail.BytesOf(accepted)));
         received.Release();
+        return outcome;
     }
 
     /// <summary>Drops the in-memory entries that are no longer in the core's log.</summary>

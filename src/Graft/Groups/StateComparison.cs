@@ -21,6 +21,9 @@ internal sealed class StateComparison(
     private Instant _compareAt = Instant.Never;
     private LogIndex _alarmed;
 
+    /// <summary>Detects that the logs have diverged, which no later digest disproves.</summary>
+    internal CommittedLogGuard LogGuard { get; } = new(services, settings.Group, core, view);
+
     /// <summary>The time of the next comparison, or never if there is nothing to compare.</summary>
     internal Instant NextDeadline => IsWanted ? _compareAt : Instant.Never;
 
@@ -136,7 +139,7 @@ internal sealed class StateComparison(
             repair.Replace(_digests.MajorityAt(report.Entry, core.Membership), HaltReason.Diverged, divergence!);
         }
 
-        view.SetDivergence(divergence);
+        view.SetDivergence(LogGuard.Conflict ?? divergence);
     }
 
     private string Advice(DigestVerdict verdict) =>

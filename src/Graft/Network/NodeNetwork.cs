@@ -22,12 +22,14 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private readonly INodeGuard? _guard;
     private readonly StartupHandshakeGate _startupGate;
     private readonly AddressConflicts _conflicts;
+    private readonly DirectoryVerdicts _verdicts;
     private readonly ulong _start;
     private readonly SortedDictionary<NodeId, TimeSpan> _timeouts = [];
     private long _shortestTimeout = long.MaxValue;
     private Task? _disposed;
     private ulong _announcedEpoch;
     private CallService? _calls;
+    private bool _hasMoved;
 
     internal NodeNetwork(
         NodeRuntime runtime,
@@ -39,9 +41,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     )
     {
         (_runtime, _options, _faulted, _guard, _start) = (runtime, options, faulted, guard, runtime.StartNumber);
+        _startupGate = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
         _endpoint = new Endpoint(options, network, runtime.Clock.Time, random, this)
         {
             FindAddress = AddressOf,
+            IsProvisional = () => !_startupGate.HasPassed,
             AcknowledgesPing = peer => runtime.QuiescedPeers?.RenewsPromises(peer) ?? true,
         };
         _downloads = new SnapshotDownloads(
@@ -50,7 +54,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
             new SnapshotSearch(_endpoint, options.Node, runtime.Clock),
             AddressOf
         );
-        _startupGate = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
+        _verdicts = new DirectoryVerdicts(runtime, runtime.Disk, _startupGate);
         _conflicts = new AddressConflicts(runtime.Clock.Time);
         runtime.Callbacks.EpochAdvanced = OnEpochRisen;
     }
@@ -66,6 +70,25 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     internal INodeGuard? Guard => _guard;
 
     public ClusterId Cluster => _runtime.Identity.Cluster;
+
+    /// <summary>
+    /// Fails the node if it is still running at its previous address. Call with the directory locked, and before
+    /// listening: any response then comes from another directory, even if the address is an alias for this node.
+    /// </summary>
+    internal async Task ThrowIfCopyAsync(CancellationToken cancellation)
+    {
+        NodeId self = _options.Node;
+        if (LastAddress.Find(_runtime.Disk, _runtime) is { } last && last != (_options.Advertised ?? _options.Listen))
+        {
+            _hasMoved = true;
+            if (await CopyDetector.ProbeAsync(_endpoint, self, last, cancellation) is not null)
+            {
+                var verdict = OutdatedDirectoryException.Copied(self, $"{self} was already running at {last}.");
+                _verdicts.Fail(verdict);
+                throw verdict;
+            }
+        }
+    }
 
     internal async Task StartAsync(CallService calls, CancellationToken cancellation)
     {
@@ -85,7 +108,14 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     /// Completes when the reachable voters have checked this node's directory for staleness, or after one election
     /// timeout. Until then the node sends no votes or acknowledgements.
     /// </summary>
-    internal Task HandshakesDoneAsync() => _startupGate.Ended;
+    internal async Task HandshakesDoneAsync(CancellationToken cancellation)
+    {
+        await ContextTasks.WaitAsync(_startupGate.Ended, cancellation);
+        if (_startupGate.HasPassed)
+        {
+            LastAddress.Record(_runtime.Disk, _endpoint.Advertised);
+        }
+    }
 
     /// <summary>
     /// Creates a link to each voter of this node's groups that has none yet. Through these links the voters learn how
@@ -95,7 +125,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     {
         foreach (NodeId voter in FindVoters())
         {
-            LinkTo(voter);
+            // The address may not have been replayed from the log yet, or may arrive while the link is created.
+            if (LinkTo(voter).Address is null)
+            {
+                Redirect(voter);
+            }
         }
     }
 
@@ -111,7 +145,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         {
             foreach (Member member in view.Membership.Members)
             {
-                if (member.IsVoter && member.Id != _options.Node && AddressOf(member.Id) is not null)
+                if (member.IsVoter && member.Id != _options.Node)
                 {
                     voters.Add(member.Id);
                 }
@@ -286,6 +320,9 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
                 Cluster.Value,
                 $"Only cluster members can connect as peers. The target node belongs to cluster {Cluster}."
             )
+        : hello.Node is null && !_startupGate.HasPassed && (_hasMoved || _startupGate.IsContested)
+            // A copy would redirect its clients to the original's cluster.
+            ? new HelloRefusal(RefusalCode.NotReady, 0, 0, "This node is waiting for its peers to accept it.")
         : ValidateEpoch(hello);
 
     // Every survivor listed in a recovery was moved to the new epoch before being restarted, and reports that epoch.
@@ -340,6 +377,15 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         && group.Epoch.Excludes(peerEpoch)
         && !group.View.Membership.Contains(node);
 
+    /// <summary>Handles a seed's refusal. A witness may know no other address, so no link would be refused.</summary>
+    internal void OnSeedRefused(HelloRefusal refusal)
+    {
+        if (FindVoters().All(voter => _endpoint.FindPeer(voter)?.Address is null))
+        {
+            _verdicts.OnRefused(null, refusal);
+        }
+    }
+
     void IEndpointHost.PeerRefused(NodeId node, HelloRefusal refusal)
     {
         _runtime.Events?.LinkRefused(node, refusal);
@@ -349,12 +395,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
             _conflicts.Replaced(node, new ClusterId(refusal.Held));
         }
 
-        if (refusal.Code is RefusalCode.OlderLog or RefusalCode.EarlierLife)
-        {
-            _startupGate.Close();
-            _runtime.Supersede(new OutdatedDirectoryException(node, refusal.Text));
-            return;
-        }
+        _verdicts.OnRefused(node, refusal);
 
         // Of two epochs with the same number, neither is later: the two recoveries run side by side until an operator
         // wipes one. Also, a node that was only just added to a recovered group has yet to learn the epoch over the
@@ -382,6 +423,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     void IEndpointHost.PeerConnected(NodeId node, Welcome welcome)
     {
         _conflicts.End(node);
+        _verdicts.OnAccepted(welcome);
         RecordTimeout(node, welcome.ElectionTimeout);
         _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);
@@ -463,7 +505,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
         if (what is { Kind: NetworkEventKind.LinkFailed, Node: { } node })
         {
-            _startupGate.OnResponded(node);
+            _startupGate.OnResponded(node, isIdInUse: what.Refusal == RefusalCode.NodeIdInUse);
             PublishUnreachable(node, what.Text);
             _addresses.Miss(node, what.Remote);
             if (_addresses.Find(node) is { } next)

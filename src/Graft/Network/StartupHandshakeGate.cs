@@ -9,7 +9,8 @@ namespace Graft;
 /// <remarks>
 /// A voter may know that this node's data directory is a stale copy, meaning that the node has forgotten votes or
 /// acknowledgements. In that case none of the held messages are sent. A voter that is known to be unreachable counts as
-/// having responded, and the wait is limited to one election timeout.
+/// having responded, and the wait is limited to one election timeout. The limit doesn't apply while a peer reports that
+/// another process has this node's ID.
 /// </remarks>
 /// <param name="send">Sends a held message.</param>
 internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
@@ -19,9 +20,11 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
 
     private readonly Lock _gate = new();
     private readonly SortedSet<NodeId> _awaited = [];
+    private readonly SortedSet<NodeId> _contesting = [];
     private readonly List<(GroupId Group, Message Message)> _held = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isOpen;
+    private volatile bool _hasPassed;
     private bool _isClosed;
 
     /// <summary>
@@ -29,6 +32,21 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
     /// rejected the node's directory.
     /// </summary>
     internal Task Ended => _ended.Task;
+
+    /// <summary>Whether the wait has ended without a refusal. Set before the first message is sent.</summary>
+    internal bool HasPassed => _hasPassed;
+
+    /// <summary>Whether the gate stays shut because another process may have this node's ID.</summary>
+    internal bool IsContested
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return !_isOpen && _contesting.Count > 0;
+            }
+        }
+    }
 
     /// <summary>Holds a message while the gate is not open.</summary>
     /// <returns>False if the message may be sent now.</returns>
@@ -62,7 +80,7 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
     }
 
     /// <summary>Records that a node has responded to the handshake or is unreachable.</summary>
-    internal void OnResponded(NodeId node)
+    internal void OnResponded(NodeId node, bool isIdInUse = false)
     {
         if (_isOpen)
         {
@@ -71,7 +89,12 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
 
         lock (_gate)
         {
-            if (_awaited.Remove(node))
+            bool wasAwaited = _awaited.Remove(node);
+            if (isIdInUse)
+            {
+                _contesting.Add(node);
+            }
+            else if (_contesting.Remove(node) || wasAwaited)
             {
                 OpenIfAllResponded_NeedsLock();
             }
@@ -89,8 +112,20 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
     }
 
     /// <summary>
-    /// Discards the held messages and prevents the gate from opening, because a node has reported that this directory
-    /// is stale or because this node is stopping. A gate that is already open stays open.
+    /// Stops all messages, even if the gate was open, because a peer has refused this node's directory. The start keeps
+    /// waiting until the node has failed.
+    /// </summary>
+    internal void Refuse()
+    {
+        lock (_gate)
+        {
+            (_isClosed, _isOpen, _hasPassed) = (true, false, false);
+        }
+    }
+
+    /// <summary>
+    /// Discards the held messages and prevents the gate from opening, because this node has failed or is stopping. A
+    /// gate that is already open stays open.
     /// </summary>
     internal void Close()
     {
@@ -105,11 +140,12 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
 
     private void OpenIfAllResponded_NeedsLock()
     {
-        if (_awaited.Count > 0 || _isClosed || _isOpen)
+        if (_awaited.Count > 0 || _contesting.Count > 0 || _isClosed || _isOpen)
         {
             return;
         }
 
+        _hasPassed = true;
         foreach ((GroupId group, Message message) in _held)
         {
             send(group, message);

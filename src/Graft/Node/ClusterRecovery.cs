@@ -147,6 +147,7 @@ public static class ClusterRecovery
         // The removal marker is only a hint, so it can go first. A divergence marker must outlive a failed recovery.
         RemovalMarker.Delete(disk);
         log.MakeDurable(writes);
+        AcceptDirectory(disk);
         foreach (Survivor own in chosen)
         {
             // This state is now authoritative. With the marker in place, this node would wait to fetch a state from the
@@ -208,8 +209,16 @@ public static class ClusterRecovery
 
         RemovalMarker.Delete(disk);
         log.MakeDurable(writes);
+        AcceptDirectory(disk);
         log.Close();
         return [.. written];
+    }
+
+    // Call once the new epoch is durable. It separates a stale or copied directory from its former cluster.
+    private static void AcceptDirectory(IDisk disk)
+    {
+        OutdatedMarker.Delete(disk);
+        LastAddress.Record(disk, null);
     }
 
     internal static Epoch NextEpoch(Epoch latest, ulong? drawn) =>

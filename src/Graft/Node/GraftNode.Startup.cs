@@ -32,6 +32,9 @@ public sealed partial class GraftNode
     /// <exception cref="StorageRefusedException">
     /// The directory belongs to another node, was written by a newer version, or is in use.
     /// </exception>
+    /// <exception cref="OutdatedDirectoryException">
+    /// The directory is stale, or is a copy of a running member's directory.
+    /// </exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="DiskException">A file could not be opened.</exception>
     /// <exception cref="SnapshotException">
@@ -189,7 +192,13 @@ public sealed partial class GraftNode
         var restored = new RestoredDirectory(seams.Disk);
         bool isRestored = restored.UnusedBackup.Length > 0;
         var random = new SeededRandom(seams.Seed);
-        bool isNewNode = NodeRuntime.FindIdentity(seams.Disk) is null;
+        NodeIdentity? existing = NodeRuntime.FindIdentity(seams.Disk);
+        bool isNewNode = existing is null;
+        if (existing is { } identity)
+        {
+            OutdatedMarker.ThrowIfPresent(seams.Disk, identity.Node);
+        }
+
         NodeIdentity? newIdentity = isNewNode
             ? await NodeBootstrap.RunAsync(options, seams, random, cancellation)
             : null;
@@ -208,6 +217,12 @@ public sealed partial class GraftNode
         GraftNode? node = null;
         try
         {
+            if (isNewNode)
+            {
+                // The operator may have deleted only the identity and the data of a refused directory.
+                OutdatedMarker.Delete(seams.Disk);
+            }
+
             var endpoint = new EndpointOptions
             {
                 Node = runtime.Identity.Node,
@@ -250,6 +265,7 @@ public sealed partial class GraftNode
             }
 
             node = new GraftNode(runtime, network, options, seams, defaultName, isNewNode);
+            await network.ThrowIfCopyAsync(cancellation);
             await node.RunAsync(machines, isNewNode, restored.Backup, cancellation);
             if (options.Peers.Count > 0)
             {

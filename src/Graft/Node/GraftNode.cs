@@ -549,7 +549,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         GroupActor? own = _runtime.FindOrCreate(DefaultGroup);
         _maintenance.SettleGroups(unconfirmed);
         GroupActor[] missing = await _joiner.RunAsync(own, isNewNode, cancellation);
-        await _network.HandshakesDoneAsync();
+        await _network.HandshakesDoneAsync(cancellation);
         if (Failed is { IsCompletedSuccessfully: true } failed && await failed is OutdatedDirectoryException outdated)
         {
             ExceptionDispatchInfo.Throw(outdated);

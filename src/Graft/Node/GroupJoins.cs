@@ -199,11 +199,13 @@ internal sealed class GroupJoins
             Cluster = _runtime.Identity.Cluster,
             Node = Self,
             Incarnation = _runtime.Incarnation,
+            Log = _network.Log,
             Credential = _network.Credential,
         };
         return new Joining(_network.Endpoint, _transport, caller, _options, Self, _runtime.Clock)
         {
             Pause = pause,
+            OnHandshakeRefused = _network.OnSeedRefused,
             Predecessors = Predecessors,
             Deleted = _runtime.OnDeletionReported,
         };

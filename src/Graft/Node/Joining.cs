@@ -34,6 +34,9 @@ internal sealed partial class Joining(
 
     internal required Predecessors Predecessors { private get; init; }
 
+    /// <summary>Called when a seed node refuses this node's handshake.</summary>
+    internal Action<HelloRefusal>? OnHandshakeRefused { private get; init; }
+
     /// <summary>
     /// Asks the seed nodes for their cluster ID, retrying until one responds, because nodes that are started together
     /// come up in any order.
@@ -426,6 +429,10 @@ internal sealed partial class Joining(
             catch (IOException failure)
             {
                 progress = $"{address}: {failure.Message}";
+                if (failure is HelloRefusedException rejection)
+                {
+                    OnHandshakeRefused?.Invoke(rejection.Refusal);
+                }
             }
         }
 

@@ -71,6 +71,8 @@ internal sealed partial class NodeRuntime : INodeFailure
     /// <summary>The log's last batch at startup, and the last durable batch now.</summary>
     internal LogExtent LogExtent => new(_log.FoundBatch, _log.DurableBatch);
 
+    internal IDisk Disk => _seams.Disk;
+
     internal NodeScheduler Scheduler { get; }
 
     internal NodeClock Clock { get; }
@@ -537,34 +539,16 @@ internal sealed partial class NodeRuntime : INodeFailure
         Events?.Flushed(flush);
     }
 
+    /// <summary>Returns this node's address in the default group, if any. Call before <see cref="Start"/>.</summary>
+    internal string ReadLoggedAddress() =>
+        StoredAddresses.ReadAll(_log, _seams.Disk).Addresses.GetValueOrDefault(Identity.Node, "");
+
     // Entries that are not known to be committed aren't applied yet, and a node without addresses may be unable to
     // reach any peer that could advance the commit index. Addresses are only hints, so use uncommitted ones too.
     private void HintAddresses(GroupId group, RestoredState state)
     {
         var book = new AddressBook();
-        var buffer = new EntryBuffer();
-        LogIndex last = _log.LastOf(group).Index;
-        LogIndex next = LogIndex.Max(state.HardState.Commit, state.LogStart.Index).Next;
-        while (next <= last && _log.Read(group, next, last, buffer) == LogReadOutcome.Read && buffer.Entries.Count > 0)
-        {
-            foreach (StoredEntry entry in buffer.Entries)
-            {
-                next = entry.Id.Index.Next;
-                if (
-                    entry is { Kind: EntryKind.Command, IsHeaderOnly: false }
-                    && EntryEnvelope.TryRead(
-                        entry.Payload,
-                        out EntryEnvelope envelope,
-                        out ReadOnlyMemory<byte> command
-                    )
-                    && envelope.Form == WriteForm.Announce
-                )
-                {
-                    book.TryRecord(command.Span, out _, out _);
-                }
-            }
-        }
-
+        StoredAddresses.ReadLog(_log, group, LogIndex.Max(state.HardState.Commit, state.LogStart.Index).Next, book);
         foreach ((NodeId node, string address) in book.Addresses)
         {
             _services!.AddressLearned?.Invoke(node, address);

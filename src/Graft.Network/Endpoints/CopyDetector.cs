@@ -1,0 +1,114 @@
+using Graft.Consensus;
+
+namespace Graft.Network;
+
+/// <summary>
+/// Distinguishes a node that has restarted or moved from a copy of a node that is still running. Thread-safe.
+/// </summary>
+/// <remarks>
+/// The lock on a data directory keeps two processes from using it at once. If another process responds with the ID of
+/// a node that is waiting for our response, there are two directories. Addresses prove nothing, because a node may
+/// have several. Neither does recent traffic, which may have been in transit when its sender exited.
+/// </remarks>
+internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connections)
+{
+    /// <summary>Returns the process that now responds as a node at an address, or null if none does.</summary>
+    internal static async Task<NodeInstance?> ProbeAsync(
+        Endpoint endpoint,
+        NodeId node,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
+    {
+        // The probe must end well before the handshake that waits for it.
+        using var timeout = new CancellationTokenSource(endpoint.Options.HelloTimeout * 0.4, endpoint.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            // Connect as a client, so that the probe leaves no record and causes no probe in return.
+            await using CallConnection connection = await CallConnection.OpenAsync(
+                new CallConnectionOptions { Credential = endpoint.Host.Credential },
+                endpoint.Network,
+                address,
+                endpoint.Time,
+                either.Token
+            );
+            Welcome found = connection.Server;
+            return found.Node == node && found.Cluster == endpoint.Host.Cluster
+                ? new NodeInstance(found.Incarnation, found.Start)
+                : null;
+        }
+        catch (Exception failure) when (ConnectionFaults.Is(failure))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+
+    /// <summary>Checks an authorized handshake of any kind, because a copy could also forward writes.</summary>
+    /// <returns>The refusal, or null if the sender may connect.</returns>
+    internal async ValueTask<HelloRefusal?> CheckAsync(Hello hello)
+    {
+        if (hello.Node is not { } node || Planted.CopyEvictsOriginal)
+        {
+            return null;
+        }
+
+        var sender = NodeInstance.Of(hello);
+        PeerRecord? member = connections.FindRecord(node);
+        PeerRecord? connected = connections.FindReceiver(node)?.Record;
+        if (member?.Instance.DiffersFrom(sender) == false || connected?.Instance.DiffersFrom(sender) == false)
+        {
+            return null;
+        }
+
+        // A stale node must learn the verdict before its wait for the handshakes ends, so don't probe first.
+        if (member?.Validate(hello) is { } stale)
+        {
+            return stale;
+        }
+
+        // An ordinary restart needs no probe: the address is the same, and the old connections have closed.
+        if (
+            (member?.Advertised ?? endpoint.FindAddress?.Invoke(node)) is { } address
+            && ((hello.Advertised ?? address) != address || connected is not null || IsLinkedToOther(node, sender))
+            && await ProbeAsync(endpoint, node, address, endpoint.Stopping) is { } running
+            && running.DiffersFrom(sender)
+        )
+        {
+            // Unless the responder has taken part in the cluster, it may be the copy, such as one left by a move.
+            return connections.FindRecord(node)?.Instance.DiffersFrom(running) == false
+                ? RefuseCopy(hello, running, address)
+                : RefuseForNow(node);
+        }
+
+        return HearsOther(node, sender) ? RefuseForNow(node) : null;
+    }
+
+    private bool IsLinkedToOther(NodeId node, NodeInstance sender) =>
+        endpoint.FindPeer(node)?.Status is { IsConnected: true } link && link.Incarnation != sender.Incarnation;
+
+    // The original may be running although the probe didn't reach it, for example if its name now resolves to the copy.
+    private bool HearsOther(NodeId node, NodeInstance sender) =>
+        connections.FindReceiver(node)?.Record is { Instance.Start: not 0 } other
+        && other.Instance.DiffersFrom(sender)
+        && endpoint.Time.GetElapsedTime(other.HeardAt) < endpoint.Options.PingInterval * 2;
+
+    // Releases up to 0.4.0 are never provisional, and stop only for the codes that they know.
+    private static HelloRefusal RefuseCopy(Hello hello, NodeInstance running, NodeAddress address) =>
+        new(
+            (hello.Features & WireFeatures.Provisional) != 0 ? RefusalCode.CopiedDirectory : RefusalCode.EarlierLife,
+            hello.Incarnation.Value,
+            running.Incarnation.Value,
+            $"{hello.Node} was already running at {address} when a copy of it connected."
+        );
+
+    private static HelloRefusal RefuseForNow(NodeId node) =>
+        new(
+            RefusalCode.NodeIdInUse,
+            0,
+            0,
+            $"Another process may still be running as {node}. If this persists, its data directory was copied; "
+                + "stop the copy."
+        );
+}

@@ -1,0 +1,34 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>Preserves the log once a leader contradicts an entry that this node knows to be committed.</summary>
+/// <remarks>
+/// The core rejects the conflicting append, but would install a later snapshot over what may be the last copy of
+/// acknowledged writes. So the group ignores all further messages, which also makes the node unready.
+/// </remarks>
+internal sealed class CommittedLogGuard(GroupServices services, GroupId group, RaftCore core, PublishedView view)
+{
+    /// <summary>The description of the conflict, or null if there is none.</summary>
+    internal string? Conflict { get; private set; }
+
+    /// <summary>Passes a message to the log, unless there has been a conflict.</summary>
+    internal void Step(LocalLog log, ReceivedMessage received, Instant now)
+    {
+        NodeId sender = received.Message.From;
+        if (Conflict is not null)
+        {
+            received.Release();
+        }
+        else if (log.Step(received, now) == StepOutcome.ContradictsCommitted)
+        {
+            Conflict =
+                $"The leader {sender} of {group} contradicts entries that {core.Id} knows to be committed, at or "
+                + $"before index {core.CommitIndex}. The cluster has lost acknowledged writes, probably because a "
+                + $"member ran on an old copy of its data directory. {core.Id} keeps its log, and no longer takes part "
+                + "in the group. Stop it and save its data directory, then see 'graft help replace-a-machine'.";
+            view.SetDivergence(Conflict);
+            services.Failure.ReportDivergence(group, Conflict);
+        }
+    }
+}

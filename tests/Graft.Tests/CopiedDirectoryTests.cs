@@ -1,0 +1,213 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Tests;
+
+/// <summary>Tests that copies of running members are refused, and that nodes that have moved are not.</summary>
+public sealed class CopiedDirectoryTests
+{
+    private static readonly string[] Members = ["a", "b", "c"];
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
+
+    [Theory]
+    [InlineData("reaches its original", 0)]
+    [InlineData("reaches only peers", 0)]
+    [InlineData("reaches only peers", 1)]
+    [InlineData("reaches only peers", 2)]
+    [InlineData("advertises its original", 0)]
+    public void A_copy_is_refused_and_stays_refused_while_the_original_restarts(string copy, int restarts) =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            for (int i = 0; i < restarts; i++)
+            {
+                await RestartAsync(world, "b");
+            }
+
+            if (copy == "reaches only peers")
+            {
+                world.Network.Cut("copy", "b");
+            }
+            else if (copy == "advertises its original")
+            {
+                world.Configure = static (_, options) => options.Advertised = MemoryCluster.At("b");
+            }
+
+            await AssertRefusedAsync(world);
+            await AssertUnaffectedAsync(world);
+            await world.StopAsync("b");
+            await AssertRefusedAsync(world);
+            await world.StartAsync("b");
+            await AssertUnaffectedAsync(world);
+        });
+
+    [Fact]
+    public void A_peer_that_cannot_reach_the_original_forgets_a_copy_that_another_peer_refuses() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            world.Configure = static (_, options) => options.Advertised = MemoryCluster.At("b");
+            world.Network.Cut("b", "c");
+            world.Network.Reset("b", "c");
+            await world.World.DelayAsync(SettleTime);
+
+            await AssertRefusedAsync(world);
+
+            world.Network.Heal("b", "c");
+            await AssertUnaffectedAsync(world);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_copy_from_an_older_release_finds_its_original_without_peers(bool hasSnapshot) =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode original = await world.StartAsync("a");
+            await MemoryCluster.WriteAsync(original, "before");
+            if (hasSnapshot)
+            {
+                await original.Group().TakeSnapshotAsync();
+            }
+
+            world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks["a"]);
+            world.Disks["copy"].Delete("last-address");
+
+            await AssertRefusedAsync(world);
+        });
+
+    [Fact]
+    public void A_copy_cannot_forward_requests() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            GraftNode original = world.Nodes["b"];
+            var caller = new CallConnectionOptions
+            {
+                Cluster = original.Cluster,
+                Node = original.Id,
+                Incarnation = new Incarnation(9),
+            };
+
+            HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+                await CallConnection.OpenAsync(
+                    caller,
+                    world.Network.At("copy"),
+                    MemoryCluster.At("a"),
+                    world.World.Time,
+                    CancellationToken.None
+                )
+            );
+
+            Assert.Contains("already running at b:4001", refused.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void A_node_moves_while_the_connections_of_its_lost_machine_are_still_open() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            world.Network.Cut("b", "a");
+            world.Network.Cut("b", "c");
+            await world.StopAsync("b");
+
+            GraftNode moved = await world.StartAsync("copy");
+
+            await world.World.DelayAsync(SettleTime);
+            Assert.Equal("1:moved", await MemoryCluster.WriteAsync(moved, "moved"));
+        });
+
+    [Fact]
+    public void A_stopped_cluster_moves_to_addresses_that_its_other_members_had() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            foreach (string name in Members)
+            {
+                await world.StopAsync(name);
+            }
+
+            (world.Disks["a"], world.Disks["b"], world.Disks["c"]) = (
+                world.Disks["b"],
+                world.Disks["c"],
+                world.Disks["a"]
+            );
+            foreach (string name in Members)
+            {
+                await world.StartAsync(name, Members);
+            }
+
+            await world.World.DelayAsync(SettleTime);
+            await AssertUnaffectedAsync(world);
+        });
+
+    [Fact]
+    public void An_original_that_an_older_peer_has_displaced_is_not_marked() =>
+        MemoryCluster.Play(async world =>
+        {
+            var older = new Welcome
+            {
+                Version = 1,
+                Node = new NodeId(7),
+                Incarnation = new Incarnation(1),
+            };
+
+            // The peer refuses the running original, and then its next start.
+            await RunAsync(isAccepted: true, isRefused: true);
+            await RunAsync(isAccepted: false, isRefused: true);
+
+            // After it has accepted the node again, its verdict counts.
+            await RunAsync(isAccepted: true, isRefused: false);
+            await RunAsync(isAccepted: false, isRefused: true);
+            await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("a"));
+
+            async Task RunAsync(bool isAccepted, bool isRefused)
+            {
+                GraftNode node = await world.StartAsync("a");
+                if (isAccepted)
+                {
+                    ((IEndpointHost)node.NodeNetwork).PeerConnected(older.Node, older);
+                }
+
+                if (isRefused)
+                {
+                    ((IEndpointHost)node.NodeNetwork).PeerRefused(older.Node, new(RefusalCode.EarlierLife, 1, 9, ""));
+                    Assert.IsType<OutdatedDirectoryException>(await node.Failed);
+                }
+
+                await world.StopAsync("a");
+            }
+        });
+
+    private static async Task CopyAsync(MemoryCluster world)
+    {
+        await world.StartThreeAsync();
+        await world.World.DelayAsync(SettleTime);
+        world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks["b"]);
+    }
+
+    private static async Task RestartAsync(MemoryCluster world, string name)
+    {
+        await world.StopAsync(name);
+        await world.StartAsync(name);
+        await world.World.DelayAsync(SettleTime);
+    }
+
+    private static async Task AssertRefusedAsync(MemoryCluster world)
+    {
+        OutdatedDirectoryException refused = await Assert.ThrowsAsync<OutdatedDirectoryException>(() =>
+            world.StartAsync("copy")
+        );
+        Assert.Contains("graft backup", refused.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task AssertUnaffectedAsync(MemoryCluster world)
+    {
+        await world.World.DelayAsync(SettleTime);
+        foreach (string name in Members)
+        {
+            Assert.False(world.Nodes[name].Failed.IsCompleted, name);
+            await MemoryCluster.WriteAsync(world.Nodes[name], name);
+        }
+    }
+}
