@@ -28,4 +28,7 @@ internal sealed class RandomStreams(SeededRandom random)
     /// A separate stream, so that faults of on-disk states don't change the random choices of seeds without them.
     /// </summary>
     internal SeededRandom StateFaults { get; } = random.Fork();
+
+    /// <summary>The choices of the operator who starts copies of data directories.</summary>
+    internal SeededRandom Copies { get; } = random.Fork();
 }

@@ -23,6 +23,7 @@ public sealed class NodeWorld
     private readonly ClusterBootstrap _bootstrap;
     private readonly FaultPhase _faultPhase;
     private readonly HealingPhase _healingPhase;
+    private readonly CopyScenario _copies;
     private readonly DataLossPhase _dataLossPhase;
     private readonly OutageScenario _outage;
     private readonly MajorityLossScenario _majorityLoss;
@@ -229,6 +230,20 @@ public sealed class NodeWorld
             diskFaults,
             minorityDown
         );
+        _copies = new CopyScenario(
+            _loop,
+            network,
+            settings,
+            streams.Copies,
+            _log,
+            _cluster,
+            waiter,
+            _lifecycle,
+            leaderRequests,
+            groups,
+            configurator,
+            machines
+        );
         _outage = new OutageScenario(_loop, network, streams, _log, _cluster, waiter, clients, clientChecks);
         _majorityLoss = new MajorityLossScenario(
             _loop,
@@ -322,6 +337,7 @@ public sealed class NodeWorld
         await _faultPhase.PlayAsync(run);
         await _healingPhase.PlayAsync();
         await _poolChecks.CheckBlockedPoolsAsync();
+        await _copies.PlayAsync();
         await _dataLossPhase.PlayAsync();
         if (_settings.EndsInOutage)
         {
