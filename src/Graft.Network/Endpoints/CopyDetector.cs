@@ -97,7 +97,7 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
     // Releases up to 0.4.0 are never provisional, and stop only for the codes that they know.
     private static HelloRefusal RefuseCopy(Hello hello, NodeInstance running, NodeAddress address) =>
         new(
-            (hello.Features & WireFeatures.Provisional) != 0 ? RefusalCode.CopiedDirectory : RefusalCode.EarlierLife,
+            (hello.Features & WireFeatures.Provisional) != 0 ? HelloRefusal.CopiedDirectory : RefusalCode.EarlierLife,
             hello.Incarnation.Value,
             running.Incarnation.Value,
             $"{hello.Node} was already running at {address} when a copy of it connected."
@@ -105,7 +105,7 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
 
     private static HelloRefusal RefuseForNow(NodeId node) =>
         new(
-            RefusalCode.NodeIdInUse,
+            HelloRefusal.NodeIdInUse,
             0,
             0,
             $"Another process may still be running as {node}. If this persists, its data directory was copied; "

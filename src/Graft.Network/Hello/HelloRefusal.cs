@@ -10,12 +10,20 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     /// <summary>The maximum length of the message, in UTF-8 bytes.</summary>
     public const int TextBytesMax = 512;
 
+    /// <summary>
+    /// The member with the sender's node ID has just responded from another process, so the sender runs on a copy of
+    /// that member's data directory. Values: the incarnations.
+    /// </summary>
+    internal const RefusalCode CopiedDirectory = (RefusalCode)13;
+
+    /// <summary>Another process may still have the sender's node ID; retry later. Both values are zero.</summary>
+    internal const RefusalCode NodeIdInUse = (RefusalCode)14;
+
     /// <summary>Whether the refusal is transient, so the same handshake may succeed later.</summary>
-    public bool IsPassing =>
-        Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady or RefusalCode.NodeIdInUse;
+    public bool IsPassing => Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
     /// <summary>Whether the refusal is expected while a node starts or stops.</summary>
-    internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady or RefusalCode.NodeIdInUse;
+    internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
-    public override string ToString() => $"{Code}: {Text}";
+    public override string ToString() => Code is CopiedDirectory or NodeIdInUse ? Text : $"{Code}: {Text}";
 }

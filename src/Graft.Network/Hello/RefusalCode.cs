@@ -1,6 +1,7 @@
 namespace Graft.Network;
 
 /// <summary>The reason that a handshake was refused. The values are part of the wire format.</summary>
+/// <remarks>Codes 13 and 14 are internal, and are declared in <see cref="HelloRefusal"/>.</remarks>
 public enum RefusalCode : ushort
 {
     /// <summary>The handshake is malformed. Both values are zero.</summary>
@@ -62,15 +63,4 @@ public enum RefusalCode : ushort
     /// batches.
     /// </summary>
     OlderLog = 12,
-
-    /// <summary>
-    /// The member with the sender's node ID has just responded from another process, so the sender runs on a copy of
-    /// that member's data directory. Values: the incarnations.
-    /// </summary>
-    CopiedDirectory = 13,
-
-    /// <summary>
-    /// Another process may still be running with the sender's node ID; retry later. Both values are zero.
-    /// </summary>
-    NodeIdInUse = 14,
 }

@@ -48,7 +48,7 @@ internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, Startup
     internal void OnRefused(NodeId? peer, HelloRefusal refusal)
     {
         NodeId by = peer ?? runtime.Identity.Node;
-        if (refusal.Code == RefusalCode.CopiedDirectory)
+        if (refusal.Code == HelloRefusal.CopiedDirectory)
         {
             Fail(OutdatedDirectoryException.Copied(by, refusal.Text));
         }

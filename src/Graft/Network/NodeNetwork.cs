@@ -505,7 +505,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
         if (what is { Kind: NetworkEventKind.LinkFailed, Node: { } node })
         {
-            _startupGate.OnResponded(node, isIdInUse: what.Refusal == RefusalCode.NodeIdInUse);
+            _startupGate.OnResponded(node, isIdInUse: what.Refusal == HelloRefusal.NodeIdInUse);
             PublishUnreachable(node, what.Text);
             _addresses.Miss(node, what.Remote);
             if (_addresses.Find(node) is { } next)
