@@ -187,6 +187,11 @@ public sealed class GraftClient : IAsyncDisposable
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced || Planted.UnansweredMeansNever)
         {
             _session.Release(name, isUnresolved: false);
+            if (WriteOrigin.Of(Cluster, _options.Group).IsForeignSingle(write.Session))
+            {
+                throw UnknownOutcomeException.OfOtherOrigin(write);
+            }
+
             throw;
         }
         catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired)

@@ -164,7 +164,8 @@ internal sealed class Nodes : IAsyncDisposable
 
             lock (_random)
             {
-                return SingleWrite.Name(_random.NextUInt64(), SessionClock_NeedsLock() + lifetime.Ticks);
+                ulong drawn = WriteOrigin.Of(_cluster, _options.Group).MarkSingle(_random.NextUInt64());
+                return SingleWrite.Name(drawn, SessionClock_NeedsLock() + lifetime.Ticks);
             }
         }
     }

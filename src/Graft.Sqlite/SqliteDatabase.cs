@@ -124,13 +124,14 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         TimeSpan lifetime,
         IProgress<long>? progress = null,
         CancellationToken cancellation = default
-    ) => LoadForAsync(sender: null, source, lifetime, progress, cancellation);
+    ) => LoadForAsync(sender: null, source, lifetime, options: default, progress, cancellation);
 
     /// <summary>Runs <see cref="LoadAsync"/> for a client, who is authorized at each entry of the load.</summary>
     internal async ValueTask<SqlWritten> LoadForAsync(
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long>? progress,
         CancellationToken cancellation
     )
@@ -146,7 +147,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
 
         await using Stream? own = converted;
         Stream sent = converted ?? source;
-        var last = new WriteOptions { Timeout = EndTimeout + TimeSpan.FromSeconds(sent.Length / EndBytesPerSecond) };
+        TimeSpan timeout = EndTimeout + TimeSpan.FromSeconds(sent.Length / EndBytesPerSecond);
+        WriteOptions last = options with { Timeout = timeout };
         Scaled? scaled = progress is null ? null : new Scaled(progress, source.Length, sent.Length);
         if (converted is not null && source is UploadFile buffer)
         {
@@ -421,6 +423,12 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         ThrowIfUnreadable(source);
         await AgreeBeforeAsync(default, cancellation);
         byte[] hash = await SHA256.HashDataAsync(source, cancellation);
+        if (await Group.Sessions.IsSettledAsync(last, cancellation))
+        {
+            // The last command only fetches the first result, so new chunks would stay behind until they expire.
+            return await SendAsync(end(hash), sender, cancellation, last);
+        }
+
         source.Position = 0;
         var upload = new Upload(hash, source.Length, Math.Max(1, (long)lifetime.TotalSeconds));
         SqlWritten sent = await SendPieceAsync(Upload.EncodeBegin(upload), sender, cancellation);

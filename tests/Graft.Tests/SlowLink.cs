@@ -22,7 +22,7 @@ internal sealed class SlowLink(WorldContext world, int megabits)
     internal TimeSpan Latency { get; init; }
 
     /// <summary>Whether handshakes negotiate only the features of release 0.3.0.</summary>
-    internal bool HidesFragments { get; init; }
+    internal bool HidesFragments { get; set; }
 
     internal long BytesSent { get; private set; }
 

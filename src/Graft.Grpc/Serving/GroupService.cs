@@ -1,3 +1,4 @@
+using System.Security.Claims;
 using Google.Protobuf;
 using Graft.Consensus;
 using Grpc.Core;
@@ -21,13 +22,15 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         }
 
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
-        return new V1.OpenSessionResponse { Session = await group.OpenSessionAsync(lifetimeOfSession) };
+        ulong session = await group.Sessions.OpenForAsync(AccountOf(context), lifetimeOfSession);
+        return new V1.OpenSessionResponse { Session = session };
     }
 
     public override async Task<V1.WriteResponse> Write(V1.WriteRequest request, ServerCallContext context)
     {
         WriteOptions options = Read(request) with { Timeout = CallTime.Left(context, time) };
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
+        group.Sessions.Demand(options.Session, AccountOf(context));
 
         // No copy is needed, because the request's bytes are never modified.
         WriteResult result = await group.WriteOwnedAsync(request.Command.Memory, options, context.CancellationToken);
@@ -108,6 +111,11 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
             );
         }
     }
+
+    private static string? AccountOf(ServerCallContext context) =>
+        context.GetHttpContext().User is { Identity: { IsAuthenticated: true } identity } user
+            ? user.FindFirst(ClaimTypes.NameIdentifier)?.Value ?? identity.Name
+            : null;
 
     private static WriteOptions Read(V1.WriteRequest request)
     {

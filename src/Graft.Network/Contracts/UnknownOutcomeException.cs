@@ -35,6 +35,17 @@ public sealed class UnknownOutcomeException(string message, WriteId write) : Gra
     /// </summary>
     internal bool IsCommitOnly { get; set; }
 
+    /// <summary>Creates the error for an attempt to resolve a write that may have been sent elsewhere.</summary>
+    internal static UnknownOutcomeException OfOtherOrigin(WriteId id) =>
+        new(
+            "The outcome of the write cannot be determined, because its ID comes from another cluster or group, or "
+                + "from an older release. A restore may have included the write. Check the data before you retry.",
+            id
+        )
+        {
+            IsForgotten = true,
+        };
+
     /// <summary>Creates the error for an attempt to resolve a write whose session has expired.</summary>
     internal static UnknownOutcomeException OfExpiredSession(WriteId id) =>
         new(

@@ -9,6 +9,12 @@ namespace Graft;
 /// <param name="Sequence">The sequence number within the session.</param>
 public readonly record struct WriteId(EntryId Entry, ulong Session, ulong Sequence)
 {
+    /// <summary>
+    /// Identifies the cluster and group of a command that has no session, or is zero if they are unknown. Any other
+    /// group resolves the command as unknown. If you store the ID, store this value too.
+    /// </summary>
+    public ulong Origin { get; init; }
+
     public override string ToString() =>
         Session == 0 ? Entry.ToString() : string.Create(CultureInfo.InvariantCulture, $"s{Session}#{Sequence} {Entry}");
 }

@@ -16,8 +16,11 @@ internal static class WireFeatures
     /// The dialing node is still waiting for its peers to check its data directory. The acceptor must not remember the
     /// hello until the node sends more than pings. This bit is not negotiated.
     /// </summary>
-    internal const ulong Provisional = 4;
+    internal const ulong Provisional = 8;
+
+    /// <summary>The node can apply entries that open a session with an owner.</summary>
+    internal const ulong BoundSessions = 4;
 
     /// <summary>All features that this build supports.</summary>
-    internal const ulong All = ReportsDurable | Fragments;
+    internal const ulong All = ReportsDurable | Fragments | BoundSessions;
 }

@@ -9,7 +9,7 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The caller picks the session ID from 63 random bits. The write's sequence number is an expiry time: the session
+/// The caller picks the session ID mostly at random. The write's sequence number is an expiry time: the session
 /// clock value until which the group remembers the write. Each attempt therefore shows whether the group can still know
 /// about an earlier attempt. An attempt after the expiry time is rejected, so the write is never executed twice.
 /// </para>
@@ -25,8 +25,7 @@ public static class SingleWrite
     /// <summary>The maximum time by which the expiry may be ahead of the session clock.</summary>
     public static readonly TimeSpan LifetimeMax = TimeSpan.FromHours(1);
 
-    // The bit that marks a single-use session. A regular session's ID is the index of the opening entry, and no log
-    // grows long enough to set this bit.
+    // The bit that marks a single-use session. A regular session's ID never has this bit.
     private const ulong Mark = 1UL << 63;
 
     /// <summary>Returns whether a session id denotes a single-use session.</summary>

@@ -25,7 +25,13 @@ internal sealed class ActivityApi
         cluster.Node.Runtime.Callbacks.ServeActivity = Serve;
     }
 
-    internal Route Route => new("/api/v1/activity", RequiredPermission.Login) { Get = ListAsync, Delete = CancelAsync };
+    internal Route Route =>
+        new("/api/v1/activity", RequiredPermission.Login)
+        {
+            Keys = KeyHandling.Harmless,
+            Get = ListAsync,
+            Delete = CancelAsync,
+        };
 
     // Anonymous clients are listed under a name that an account could have too.
     private static bool MayControl(Caller caller, JsonNode entry) =>

@@ -258,7 +258,7 @@ internal sealed class AdministrationApi(
             throw new RequestRefusedException("lifetime must be a positive duration of at most one year (8760h)");
         }
 
-        ulong session = await cluster.Group.OpenSessionAsync(lifetime);
+        ulong session = await cluster.Group.Sessions.OpenForAsync(exchange.Caller.AccountName, lifetime);
         exchange.Response.StatusCode = StatusCodes.Status201Created;
         await RespondAsync(
             exchange,

@@ -1,8 +1,6 @@
-using System.Globalization;
 using Graft.Consensus;
 using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Primitives;
 
 namespace Graft.Server;
 
@@ -23,8 +21,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
     // Roughly the largest script that can run within the LoadSteps budget.
     private const long TextBytesMax = 256 << 20;
-
-    private const string IdempotencyKey = "Idempotency-Key";
 
     /// <summary>The content type of an NDJSON response.</summary>
     internal const string Lines = "application/x-ndjson";
@@ -139,9 +135,16 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         await ExecuteAsync(exchange, RequestOf(exchange, statements));
     }
 
+    /// <summary>Runs statements as one atomic write.</summary>
+    internal Task ExecuteAtomicallyAsync(RequestContext exchange, IReadOnlyList<SqlStatement> statements, bool isQuery)
+    {
+        exchange.Demand(RequiredPermission.Writing);
+        return ExecuteAsync(exchange, RequestOf(exchange, statements) with { AllOrNothing = true }, isQuery);
+    }
+
     // A running write blocks all other writes on every node. So run only one write with a raised step budget at a time,
     // which lets other clients' writes interleave. With a time limit, they wait at the leader, where their wait counts.
-    private async Task ExecuteAsync(RequestContext exchange, SqlRequest request)
+    private async Task ExecuteAsync(RequestContext exchange, SqlRequest request, bool isOfQuery = false)
     {
         WriteOptions options = WriteOptionsOf(exchange);
         bool isLong =
@@ -164,7 +167,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             }
         }
 
-        await RespondToWriteAsync(exchange, written, request.Statements, request.AllOrNothing);
+        await RespondToWriteAsync(exchange, written, request.Statements, request.AllOrNothing, isOfQuery);
     }
 
     private async Task WaitForTurnAsync(RequestContext exchange)
@@ -185,13 +188,14 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         RequestContext exchange,
         SqlWritten written,
         IReadOnlyList<SqlStatement> statements,
-        bool isAllOrNothing
+        bool isAllOrNothing,
+        bool isOfQuery = false
     )
     {
         (SqlAnswer answer, LogIndex index) = written;
         cluster.SetServedBy(exchange);
         exchange.SetHeader("X-Graft-Index", index.Value);
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
+        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery);
         if (exchange.WantsLines)
         {
             await RespondWithLinesAsync(exchange, form, answer, null, index);
@@ -389,11 +393,11 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
     private async Task QueueAsync(RequestContext exchange)
     {
-        if (exchange.Request.Headers.ContainsKey(IdempotencyKey))
+        if (IdempotencyKey.IsIn(exchange))
         {
             throw new RequestRefusedException(
-                $"{IdempotencyKey} can't be combined with queue: a queued write has its own sequence number and is "
-                    + "applied only once"
+                $"{IdempotencyKey.Header} can't be combined with queue: a queued write has its own sequence number "
+                    + "and is applied only once"
             );
         }
 
@@ -513,31 +517,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         return steps;
     }
 
-    private static WriteOptions WriteOptionsOf(RequestContext exchange)
-    {
-        if (!exchange.Request.Headers.TryGetValue(IdempotencyKey, out StringValues key))
-        {
-            return new WriteOptions { Timeout = exchange.Timeout };
-        }
-
-        // Reject an empty key too, because the client believes that retrying is safe.
-        string[] parts = key.ToString().Trim('"').Split('/');
-        return
-            parts.Length == 2
-            && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong session)
-            && session > 0
-            && ulong.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out ulong sequence)
-            ? new WriteOptions
-            {
-                Timeout = exchange.Timeout,
-                Session = session,
-                Sequence = sequence,
-            }
-            : throw new RequestRefusedException(
-                $"{IdempotencyKey} must have the form <session>/<number>. Open a session with POST "
-                    + "/api/v1/sessions, and give each write in the session a unique number"
-            );
-    }
+    private WriteOptions WriteOptionsOf(RequestContext exchange) => IdempotencyKey.OptionsOf(exchange, cluster.Group);
 
     /// <summary>Reads a query's statements from the URL or the body.</summary>
     internal static async Task<IReadOnlyList<SqlStatement>> ReadQueryAsync(RequestContext exchange)

@@ -345,6 +345,7 @@ internal sealed class FileApi(
 
     private async Task ReplaceAsync(RequestContext exchange, FileStream file)
     {
+        WriteOptions options = IdempotencyKey.OptionsOf(exchange, cluster.Group);
         await exchange.Request.BodyReader.CopyToAsync(file, exchange.Aborted);
         file.Position = 0;
         _progress.Arrived(file.Length);
@@ -352,6 +353,7 @@ internal sealed class FileApi(
             exchange.Caller.Sender,
             file,
             LoadLifetime + TimeSpan.FromSeconds(Math.Min(file.Length, Upload.SizeMax) / LoadBytesPerSecondMin),
+            options,
             _progress,
             exchange.Aborted
         );

@@ -27,6 +27,12 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         {
             outcome = WriteOutcome.Unknown(UnknownOutcomeException.OfExpiredSession(write).Message);
         }
+        catch (RejectedException)
+            when (write is { Session: 0, Origin: 0 } && !cluster.Group.Sessions.HasMemberWithoutOrigins)
+        {
+            // No member issues such an ID, so it may come from the cluster that this one was restored from.
+            outcome = WriteOutcome.Unknown(UnknownOutcomeException.OfOtherOrigin(write).Message);
+        }
         catch (RejectedException rejected)
         {
             outcome = WriteOutcome.Rejected(rejected.Message);
@@ -40,6 +46,13 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
     /// <inheritdoc cref="GraftGroup.ResolveAsync" path="/exception"/>
     internal async Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteId write, TimeSpan timeout)
     {
+        // Check first, because the lookup would cancel a write that the session's owner has yet to send.
+        Caller caller = exchange.Caller;
+        if (caller.UserOfWrites is not null && !cluster.Group.Sessions.Origin.MayResolve(write.Session, caller.Name))
+        {
+            throw OfOtherUser(write);
+        }
+
         ResolvedWrite resolved = await cluster.Group.LookUpAsync(write, timeout);
         if (database.Machine is null || resolved is { HasResult: true, Result.IsEmpty: true })
         {
@@ -56,19 +69,17 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         // Write IDs are guessable, and even the failure of a write reveals something about the data.
         _ = SqlAnswerCodec.ReadOwner(result, out string? owner);
         owner = resolved.HasResult ? owner : SqlWire.UserOf(resolved.Command);
-        if (exchange.Caller.UserOfWrites is { } user && user != owner)
+        if (caller.UserOfWrites is { } user && user != owner)
         {
-            throw new UnknownOutcomeException(
-                "The outcome is available only to the user who sent the write, and to users who may read and write "
-                    + "all tables.",
-                write
-            )
-            {
-                IsForgotten = true,
-            };
+            throw OfOtherUser(write);
         }
 
         SqlAnswer answer = SqlWire.DecodeAnswer(result);
+        if (KeyClaims.IsClaim(answer))
+        {
+            throw new UnknownOutcomeException(KeyClaims.Explanation, write) { IsForgotten = true };
+        }
+
         if (answer.FirstFailure is null && database.Unconfirmed?.Find(write) is { } confirmed)
         {
             return WriteOutcome.Of(resolved.Index.Value, confirmed, hasResults: true);
@@ -77,6 +88,16 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         bool hasResults = resolved.HasResult && !exchange.Parameters.Has(Failures.CommitOnly);
         return WriteOutcome.Of(resolved.Index.Value, answer, hasResults);
     }
+
+    private static UnknownOutcomeException OfOtherUser(WriteId write) =>
+        new(
+            "The outcome is available only to the user who sent the write, and to users who may read and write "
+                + "all tables.",
+            write
+        )
+        {
+            IsForgotten = true,
+        };
 
     private static UnknownOutcomeException ResultLost(WriteId write) =>
         new(
@@ -108,6 +129,9 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         (string? session, string? sequence) = (parameters.Find("session"), parameters.Find("sequence"));
         return (session is null) == (sequence is null) && (entry != default || session is not null)
             ? new WriteId(entry, session is null ? 0 : ReadNumber(session), sequence is null ? 0 : ReadNumber(sequence))
+            {
+                Origin = ReadNumber(parameters.Find("origin") ?? "0"),
+            }
             : throw new RequestRefusedException(Usage);
 
         static ulong ReadNumber(string text) =>

@@ -81,7 +81,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         command = machine.WithSender(command, exchange.Caller.Sender);
         WriteResult written = await cluster.Group.WriteAsync(
             command,
-            new WriteOptions { Timeout = exchange.Timeout },
+            IdempotencyKey.OptionsOf(exchange, cluster.Group),
             exchange.Aborted
         );
         if (SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal)
@@ -133,7 +133,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         exchange.AuditAction = AuditedCommands.Describe(command);
         WriteResult written = await cluster.Group.WriteAsync(
             database.Machine!.WithSender(command, exchange.Caller.Sender),
-            new WriteOptions { Timeout = exchange.Timeout },
+            IdempotencyKey.OptionsOf(exchange, cluster.Group),
             exchange.Aborted
         );
         if (SqlWire.DecodeAnswer(written.Answer).FirstFailure is { } refusal)

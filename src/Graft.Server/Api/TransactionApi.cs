@@ -10,7 +10,7 @@ namespace Graft.Server;
 /// Interactive transactions, which stay open across requests: <c>/api/v1/transactions</c>, and <c>/db/…</c> with the
 /// <c>tx</c> parameter.
 /// </summary>
-internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
+internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster, DataApi data)
 {
     private const string Parameter = "tx";
 
@@ -27,6 +27,8 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
 
     // The savepoint that wraps the statements of an all-or-nothing request.
     private const string Savepoint = "_graft_request";
+
+    private readonly TransactionKeys _keys = new();
 
     /// <summary>Begins a transaction.</summary>
     internal async Task BeginAsync(RequestContext exchange)
@@ -114,9 +116,26 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
             );
         }
 
+        WriteOptions key = IdempotencyKey.OptionsOf(exchange, cluster.Group);
         if (found is not null)
         {
+            if (key.Session != 0 && !_keys.TryAdd(found.Id, key))
+            {
+                throw IdempotencyKey.RefuseRepetition(
+                    exchange,
+                    "Query the transaction to see whether the statements took effect, or roll it back."
+                );
+            }
+
             await ExecuteAsync(exchange, found, request, isOfQuery);
+            return;
+        }
+
+        // The session stores only the result of a commit, and a retry would run the statements on the changed data. As
+        // an ordinary write, the request gets its original response.
+        if (key.Session != 0 && exchange.Parameters.Has(Commit) && !exchange.Parameters.Has("readonly"))
+        {
+            await data.ExecuteAtomicallyAsync(exchange, statements, isOfQuery);
             return;
         }
 
@@ -208,12 +227,12 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster)
         }
     }
 
-    private static ValueTask<LogIndex> CommitAsync(RequestContext exchange, SqlTransaction transaction)
+    private ValueTask<LogIndex> CommitAsync(RequestContext exchange, SqlTransaction transaction)
     {
         ValueTask<LogIndex> begun;
         using (InlineWork.GatherIfServing())
         {
-            begun = transaction.CommitAsync(new WriteOptions { Timeout = exchange.Timeout }, exchange.Aborted);
+            begun = transaction.CommitAsync(IdempotencyKey.OptionsOf(exchange, cluster.Group), exchange.Aborted);
         }
 
         return begun;

@@ -199,6 +199,8 @@ internal sealed class NodeAuthenticator(
 
     public string? AccountOf(Hello caller) => CallerOf(caller)?.AccountName;
 
+    public bool MayResolveAll(Hello caller) => LastKnown(caller).UserOfWrites is null;
+
     public string? DescribeForAudit(ReadOnlyMemory<byte> command) =>
         SharesReaders ? AuditedCommands.Describe(command) : null;
 

@@ -40,6 +40,7 @@ internal sealed class ConsoleApi
             },
             new Route("/api/v1/statements", RequiredPermission.ReadingAll)
             {
+                Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = statements.ListAsync,
                 Delete = statements.ForgetAsync,

@@ -100,6 +100,7 @@ internal interface ISqlDatabase
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long> progress,
         CancellationToken cancellation
     );

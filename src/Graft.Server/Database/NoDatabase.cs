@@ -41,6 +41,7 @@ internal sealed class NoDatabase : ISqlDatabase
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long> progress,
         CancellationToken cancellation
     ) => throw Refusal;

@@ -99,9 +99,10 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database, UnconfirmedRes
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long> progress,
         CancellationToken cancellation
-    ) => database.LoadForAsync(sender, source, lifetime, progress, cancellation);
+    ) => database.LoadForAsync(sender, source, lifetime, options, progress, cancellation);
 
     public ValueTask<SqlWritten> RunAsync(
         CommandSender? sender,

@@ -136,12 +136,13 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long> progress,
         CancellationToken cancellation
     )
     {
         await EnsureWritableAsync(default, cancellation);
-        return await own.LoadAsync(sender, source, lifetime, progress, cancellation);
+        return await own.LoadAsync(sender, source, lifetime, options, progress, cancellation);
     }
 
     public async ValueTask<SqlWritten> RunAsync(

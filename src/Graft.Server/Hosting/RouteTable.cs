@@ -12,9 +12,10 @@ internal static class RouteTable
     internal static Route[] Create(ApiServices services, ConsoleParts console, ServerParts parts)
     {
         ClusterView cluster = services.Cluster;
-        var transactions = new TransactionApi(services.Database, cluster);
+        var transactions = new TransactionApi(services.Database, cluster, services.Data);
+        var claims = new KeyClaims(cluster, services.Database);
         var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.Application);
-        return
+        Route[] routes =
         [
             .. RqliteRoutes(services, transactions, files),
             .. GraftRoutes(services, transactions, files),
@@ -22,12 +23,13 @@ internal static class RouteTable
                 static route => route with { Selects = DatabaseSelection.Own }
             ),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
-            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster).Routes,
+            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster, claims).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files).Routes,
             .. EmbeddedReplicas.Routes,
             .. parts.ApiRoutes(cluster, services.Vitals),
             .. parts.Routes(cluster),
         ];
+        return [.. routes.Select(claims.Protect)];
     }
 
     /// <summary>Creates the gRPC routes.</summary>
@@ -48,11 +50,13 @@ internal static class RouteTable
         [
             new Route("/db/execute", RequiredPermission.Writing, IsPrefix: true)
             {
+                Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.ExecuteAsync),
             },
             new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
             {
+                Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Get = transactions.Within(data.QueryAsync, isOfQuery: true),
                 Post = transactions.Within(data.QueryAsync, isOfQuery: true),
@@ -60,16 +64,19 @@ internal static class RouteTable
             },
             new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
             {
+                Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.RequestAsync),
             },
             new Route("/db/load", RequiredPermission.Everything, IsPrefix: true)
             {
+                Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Own,
                 Post = files.LoadAsync,
             },
             new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
             {
+                Keys = KeyHandling.Harmless,
                 Get = RewriteApi.RespondAsync,
                 Post = RewriteApi.RespondAsync,
             },
@@ -82,6 +89,7 @@ internal static class RouteTable
             },
             new Route("/boot", RequiredPermission.Everything)
             {
+                Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Own,
                 Post = files.BootAsync,
             },
@@ -91,6 +99,7 @@ internal static class RouteTable
             new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
             new Route("/leader", RequiredPermission.Login)
             {
+                Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = administration.LeaderAsync,
                 Post = administration.StepDownAsync,
@@ -99,8 +108,16 @@ internal static class RouteTable
             {
                 Delete = administration.RemoveAsync,
             },
-            new Route("/snapshot", RequiredPermission.Administrator) { Post = administration.SnapshotAsync },
-            new Route("/reap", RequiredPermission.Administrator) { Post = AdministrationApi.ReapAsync },
+            new Route("/snapshot", RequiredPermission.Administrator)
+            {
+                Keys = KeyHandling.Harmless,
+                Post = administration.SnapshotAsync,
+            },
+            new Route("/reap", RequiredPermission.Administrator)
+            {
+                Keys = KeyHandling.Harmless,
+                Post = AdministrationApi.ReapAsync,
+            },
             new Route("/metrics", RequiredPermission.Login)
             {
                 Get = async exchange =>
@@ -130,11 +147,13 @@ internal static class RouteTable
             },
             new Route("/api/v1/leader", RequiredPermission.Administrator)
             {
+                Keys = KeyHandling.Harmless,
                 Post = new LeaderApi(cluster).TransferAsync,
                 HasDryRun = true,
             },
             new Route("/api/v1/snapshots", RequiredPermission.Login)
             {
+                Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = administration.SnapshotsAsync,
                 Post = administration.TakeSnapshotAsync,
@@ -146,14 +165,23 @@ internal static class RouteTable
                 Get = services.Changes.ServeAsync,
                 IsStream = true,
             },
-            new Route("/api/v1/sessions", RequiredPermission.Writing) { Post = administration.OpenSessionAsync },
+            new Route("/api/v1/sessions", RequiredPermission.Writing)
+            {
+                Keys = KeyHandling.Harmless,
+                Post = administration.OpenSessionAsync,
+            },
             new Route("/api/v1/transactions", RequiredPermission.Login)
             {
+                Keys = KeyHandling.Harmless,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.BeginAsync,
                 Delete = transactions.RollBackAsync,
             },
-            new Route("/api/v1/transactions/commit", RequiredPermission.Login) { Post = transactions.CommitAsync },
+            new Route("/api/v1/transactions/commit", RequiredPermission.Login)
+            {
+                Keys = KeyHandling.ByHandler,
+                Post = transactions.CommitAsync,
+            },
             new Route("/api/v1/outcome", RequiredPermission.Writing)
             {
                 Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
@@ -169,7 +197,11 @@ internal static class RouteTable
             {
                 Get = new LogApi(cluster, database).ListAsync,
             },
-            new Route("/api/v1/backups", RequiredPermission.ReadingAll) { Post = files.ConfirmBackupAsync },
+            new Route("/api/v1/backups", RequiredPermission.ReadingAll)
+            {
+                Keys = KeyHandling.Harmless,
+                Post = files.ConfirmBackupAsync,
+            },
             new Route("/api/v1/archive", RequiredPermission.Login)
             {
                 Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
@@ -188,19 +220,23 @@ internal static class RouteTable
             },
             new Route("/api/v1/archive/snapshots", RequiredPermission.Administrator)
             {
+                Keys = KeyHandling.Harmless,
                 Post = new ArchiveApi(cluster, cluster.Archive).SendSnapshotAsync,
             },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {
+                Keys = KeyHandling.ByHandler,
                 Post = new SettingsApi(cluster, database, services.Changes).ChangeAsync,
             },
             new Route("/api/v1/replication", RequiredPermission.Administrator)
             {
+                Keys = KeyHandling.Harmless,
                 Post = new ReplicationApi(database).ChangeAsync,
                 HasDryRun = true,
             },
             new Route("/api/v1/users", RequiredPermission.Administrator)
             {
+                Keys = KeyHandling.ByHandler,
                 Get = accounts.ListUsersAsync,
                 Post = accounts.PutUserAsync,
                 Delete = accounts.RemoveUserAsync,

@@ -31,10 +31,15 @@ internal static class EmbeddedReplicas
             },
             new Route("/sync/", RequiredPermission.Nothing, IsPrefix: true)
             {
+                Keys = KeyHandling.Harmless,
                 Get = RejectFramesAsync,
                 Post = RejectFramesAsync,
             },
-            new Route(CallPrefix, RequiredPermission.Nothing, IsPrefix: true) { Post = RejectCallAsync },
+            new Route(CallPrefix, RequiredPermission.Nothing, IsPrefix: true)
+            {
+                Keys = KeyHandling.Harmless,
+                Post = RejectCallAsync,
+            },
         ];
 
     // The client takes status 400 for the end of a generation, and retries after a 5xx status.

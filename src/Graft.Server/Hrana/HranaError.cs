@@ -93,7 +93,7 @@ internal sealed record HranaError(string Message, string Code)
                 RejectedException { Reason: RejectReason.TooLarge } => "SQLITE_TOOBIG",
                 RejectedException { Reason: RejectReason.DiskFull } => "SQLITE_FULL",
                 RejectedException or ReadFailedException => "SQLITE_BUSY",
-                UnknownOutcomeException => "OUTCOME_UNKNOWN",
+                UnknownOutcomeException or RequestRefusedException { IsRepetition: true } => "OUTCOME_UNKNOWN",
                 RequestRefusedException { IsReadOnly: true } => "SQLITE_READONLY",
                 RequestRefusedException { Status: 403 } => "SQLITE_AUTH",
                 RequestRefusedException { Status: 503 } => "SQLITE_BUSY",

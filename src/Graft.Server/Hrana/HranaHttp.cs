@@ -9,12 +9,14 @@ namespace Graft.Server;
 /// <param name="logins">Authenticates requests.</param>
 /// <param name="relay">Forwards requests for streams on other nodes.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
+/// <param name="claims">Refuses repeated idempotency keys.</param>
 internal sealed class HranaHttp(
     HranaResources resources,
     HranaStreamRegistry streams,
     HttpLogins logins,
     HranaRelay relay,
-    ClusterView cluster
+    ClusterView cluster,
+    KeyClaims claims
 )
 {
     private const int SentAtOnce = 64 * 1024;
@@ -51,6 +53,7 @@ internal sealed class HranaHttp(
         new(path, RequiredPermission.Nothing)
         {
             Selects = DatabaseSelection.Default,
+            Keys = KeyHandling.ByHandler,
             Post = exchange => RunAsync(exchange, isProtobuf, isCursor),
         };
 
@@ -58,6 +61,7 @@ internal sealed class HranaHttp(
         new(path, RequiredPermission.Nothing)
         {
             Selects = DatabaseSelection.Default,
+            Keys = KeyHandling.ByHandler,
             Post = exchange => RunSingleAsync(exchange, kind),
         };
 
@@ -87,6 +91,7 @@ internal sealed class HranaHttp(
             var client = HranaClient.Of(exchange);
             using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
             HranaRequest request = HranaJsonReader.ReadSingle(body, kind, lease);
+            await claims.ClaimAsync(exchange);
             cluster.SetServedBy(exchange);
             await using (var stream = new HttpStream(resources, client))
             {
@@ -128,6 +133,11 @@ internal sealed class HranaHttp(
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
+            if (IdempotencyKey.IsIn(exchange) && IsRepeatable(pipeline.Baton, client))
+            {
+                await claims.ClaimAsync(exchange);
+            }
+
             if (
                 pipeline.Baton is { } baton
                 && HranaStreamRegistry.OwnerOf(baton) is { } owner
@@ -166,6 +176,12 @@ internal sealed class HranaHttp(
             await RefuseAsync(exchange, failure);
         }
     }
+
+    // Any other baton is valid only once. Its stream may hold the write lock, for which a claim would have to wait.
+    private static bool IsRepeatable(string? baton, HranaClient client) =>
+        baton is null
+        || PortableState.Read(baton, client.Caller.Name) is not null
+        || HranaStreamRegistry.IsReplaceable(baton);
 
     // The Rust client reads a response only if the status is 200, and drops a baton only if the response contains no
     // baton. Given an error status, that client would resend an expired baton forever.

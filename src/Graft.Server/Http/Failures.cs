@@ -163,6 +163,11 @@ internal static class Failures
             );
         }
 
+        if (write.Origin != 0)
+        {
+            parts.Add(string.Create(CultureInfo.InvariantCulture, $"origin={write.Origin}"));
+        }
+
         if (write.Session != 0)
         {
             parts.Add(

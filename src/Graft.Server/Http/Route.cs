@@ -34,6 +34,9 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
 
     internal DatabaseSelection Selects { get; init; }
 
+    /// <summary>How the route honors <c>Idempotency-Key</c>, unless <see cref="PostReads"/> is set.</summary>
+    internal KeyHandling Keys { get; init; }
+
     internal string Methods =>
         string.Join(
             ", ",

@@ -38,7 +38,7 @@ internal sealed class QueuedWriter(GraftGroup group, ISqlDatabase database)
             {
                 if (_session == 0)
                 {
-                    _session = await group.OpenSessionAsync(Lifetime);
+                    _session = await group.Sessions.OpenOwnAsync(Lifetime);
                     _sequence = 1;
                 }
 

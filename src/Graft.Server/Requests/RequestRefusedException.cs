@@ -18,4 +18,7 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
 
     /// <summary>Whether the request was a write to a read-only database.</summary>
     internal bool IsReadOnly { get; init; }
+
+    /// <summary>Whether an earlier request with the same idempotency key may have taken effect.</summary>
+    internal bool IsRepetition { get; init; }
 }

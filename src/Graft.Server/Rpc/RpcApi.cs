@@ -58,6 +58,7 @@ internal sealed class RpcApi(
         {
             Selects = DatabaseSelection.Default,
             Post = exchange => RpcCall.ServeAsync(exchange, discarding, handler),
+            Keys = KeyHandling.ByHandler,
             PostReads = needs != RequiredPermission.Writing,
         };
     }
@@ -71,7 +72,8 @@ internal sealed class RpcApi(
             throw new RequestRefusedException("the session lifetime must be positive and at most one year");
         }
 
-        return new V1.OpenSessionResponse { Session = await cluster.Group.OpenSessionAsync(lifetime) };
+        ulong session = await cluster.Group.Sessions.OpenForAsync(exchange.Caller.AccountName, lifetime);
+        return new V1.OpenSessionResponse { Session = session };
     }
 
     private async Task<IMessage> WriteAsync(RequestContext exchange, V1.WriteRequest request)
@@ -203,7 +205,7 @@ internal sealed class RpcApi(
         DefaultHttpContext context = ContextOf(exchange, body);
         if (key is not null)
         {
-            context.Request.Headers["Idempotency-Key"] = key;
+            context.Request.Headers[IdempotencyKey.Header] = key;
         }
 
         double timeout = RpcCall.TimeoutOf(exchange.Request).TotalMilliseconds;

@@ -161,7 +161,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
     {
         try
         {
-            return await group.OpenSessionAsync(Lifetime);
+            return await group.Sessions.OpenOwnAsync(Lifetime);
         }
         catch (UnknownOutcomeException)
         {

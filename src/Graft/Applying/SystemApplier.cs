@@ -83,7 +83,8 @@ internal sealed class SystemApplier
         switch (envelope.Form)
         {
             case WriteForm.OpenSession:
-                State.Sessions.Open(entry.Index, envelope.SessionTicks, LifetimeIn(command));
+                outcome = envelope.BindsSession ? outcome with { Index = Bind(entry, envelope.Sequence) } : outcome;
+                State.Sessions.Open(outcome.Index, envelope.SessionTicks, LifetimeIn(command));
                 break;
             case WriteForm.CloseSession:
                 State.Sessions.Close(envelope.Session, envelope.SessionTicks);
@@ -256,6 +257,26 @@ internal sealed class SystemApplier
         {
             _host.AddressChanged(node, address);
         }
+    }
+
+    private LogIndex Bind(EntryId entry, ulong owner)
+    {
+        if (!State.BindsSessions)
+        {
+            State.BindsSessions = true;
+            Rows?.MarkChanged(new StateKey(StateRowKind.BindsSessions));
+        }
+
+        // An ID contains only 32 bits of the index, so a very old session may have the same one. The stride is odd, so
+        // it reaches every ID, and large, so it doesn't take the ID of one of the next entries.
+        const ulong Stride = 0x9E3779B9;
+        ulong index = entry.Index.Value;
+        while (State.Sessions.Contains(WriteOrigin.SessionOf(owner, index)))
+        {
+            index += Stride;
+        }
+
+        return new LogIndex(WriteOrigin.SessionOf(owner, index));
     }
 
     private void Activate(int version)

@@ -9,7 +9,8 @@ namespace Graft;
 /// offset  size  field                                   (integers are little-endian)
 ///      0     1  form: WriteForm
 ///      1     1  flags: bit 0, a session block follows; bit 1, single-write session (SingleWrite);
-///               bit 2, effects; bit 3, a part of effects; bit 4, HaltsOlderReleases; the others are zero
+///               bit 2, effects; bit 3, a part of effects; bit 4, HaltsOlderReleases; bit 5, BindsSession;
+///               the others are zero
 ///      2     8  the leader's wall clock, 100 ns since 1970-01-01
 ///     10     8  seed
 ///     18     0 or 32  session block:
@@ -49,6 +50,7 @@ internal readonly record struct EntryEnvelope(
     private const byte IsEffects = 4;
     private const byte IsPart = 8;
     private const byte IsHalting = 16;
+    private const byte IsBinding = 32;
 
     /// <summary>
     /// The content that follows the envelope. Only <see cref="WriteForm.Command"/> has any other body than a command.
@@ -59,6 +61,11 @@ internal readonly record struct EntryEnvelope(
     /// Whether the entry carries a flag that has no effect, except that releases before 0.3.0 halt at the entry.
     /// </summary>
     internal bool HaltsOlderReleases { get; init; }
+
+    /// <summary>
+    /// Whether the entry opens a session for the owner in <see cref="Sequence"/>. Releases before 0.5.0 halt at it.
+    /// </summary>
+    internal bool BindsSession { get; init; }
 
     internal static int SizeOf(WriteForm form, bool hasSession, int command) =>
         checked(HeaderSize + (hasSession || form != WriteForm.Command ? SessionSize : 0) + command);
@@ -147,6 +154,7 @@ internal readonly record struct EntryEnvelope(
                 : (bytes[1] & IsPart) != 0 ? EntryBody.Part
                 : EntryBody.Command,
             HaltsOlderReleases = (bytes[1] & IsHalting) != 0,
+            BindsSession = (bytes[1] & IsBinding) != 0,
         };
         return bytes[1] == envelope.FlagsOf(hasSession)
             && envelope.TryFindCommand(payload[head..], hasSession, out command);
@@ -180,5 +188,6 @@ internal readonly record struct EntryEnvelope(
             | (Body == EntryBody.Effects ? IsEffects : 0)
             | (Body == EntryBody.Part ? IsPart : 0)
             | (HaltsOlderReleases ? IsHalting : 0)
+            | (BindsSession && Form == WriteForm.OpenSession ? IsBinding : 0)
         );
 }

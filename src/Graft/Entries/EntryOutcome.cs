@@ -8,7 +8,8 @@ namespace Graft;
 /// The reason that the command was rejected. None if the command was executed, now or on an earlier attempt.
 /// </param>
 /// <param name="Index">
-/// The index at which the command took effect. Earlier than the entry if the entry is a duplicate.
+/// The index at which the command took effect. Earlier than the entry if the entry is a duplicate. For an entry
+/// that opens a session, the session ID.
 /// </param>
 /// <param name="Answer">
 /// The state machine's result. Empty for applied effects whose entry carries only the brief result.

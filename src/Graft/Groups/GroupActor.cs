@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -98,7 +99,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         );
         _sender = new MessageSender(services, Id, _core, tail, reader);
         var window = new BatchWindow(_core);
-        _intake = new WriteIntake(services, settings, _view, window, Meters, _inbox, machine as ICommandGate);
+        var origin = WriteOrigin.Of(options.Cluster, Id);
+        _intake = new WriteIntake(services, settings, _view, window, Meters, _inbox, machine as ICommandGate, origin);
         _snapshots = new Snapshotter(services, settings, _core, _apply, applier, _log, Meters, _inbox, this);
         _poison = new PoisonEntry(
             services,
@@ -128,7 +130,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             divergenceMarker
         );
         _comparison = new StateComparison(services, settings, _core, _apply, applier, _repair, _intake, _view, _inbox);
-        _members = new GroupMembers(services, Id, _core, _apply, _view, _inbox, ElectionTimeout);
+        _members = new GroupMembers(services, Id, _core, _apply, _view, _inbox, ElectionTimeout, origin);
         var deferral = new LeadershipDeferral(services, settings, _core, _apply, _poison, _log, ElectionTimeout);
         var outage = new OutageWatch(settings, _core, now => Compose(_core.Status(now), now));
         _leadership = new Leadership(services, Id, _core, deferral, outage, Meters, _inbox, ElectionTimeout);

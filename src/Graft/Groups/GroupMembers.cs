@@ -14,7 +14,8 @@ internal sealed class GroupMembers(
     ApplyPipeline apply,
     PublishedView view,
     GroupInbox inbox,
-    TimeSpan electionTimeout
+    TimeSpan electionTimeout,
+    WriteOrigin origin
 )
 {
     private readonly List<(EntryId Change, TaskCompletionSource<LogIndex> Done)> _changes = [];
@@ -408,7 +409,8 @@ internal sealed class GroupMembers(
     {
         foreach ((EntryId change, TaskCompletionSource<LogIndex> done) in _changes)
         {
-            done.TrySetException(new UnknownOutcomeException(describe(change), new WriteId(change, 0, 0)));
+            var write = new WriteId(change, 0, 0) { Origin = origin.Value };
+            done.TrySetException(new UnknownOutcomeException(describe(change), write));
         }
 
         _changes.Clear();

@@ -48,6 +48,12 @@ internal interface IPeers
     /// <summary>Returns the election timeout that another node has announced, or null if none was announced.</summary>
     TimeSpan? ElectionTimeoutOf(NodeId node) => null;
 
+    /// <summary>
+    /// Returns whether a node announced one of the <see cref="WireFeatures"/> in its last handshake, or null if this
+    /// process has never reached the node.
+    /// </summary>
+    bool? Supports(NodeId node, ulong feature) => null;
+
     /// <summary>Returns the status of this node's link to another node, or null if no link exists.</summary>
     LinkStatus? LinkOf(NodeId node) => null;
 

@@ -11,7 +11,8 @@ internal sealed class ProposalValidator(
     PoisonEntry poison,
     GroupMembers members,
     GroupSpace space,
-    SpaceAdmission admission
+    SpaceAdmission admission,
+    SessionBinding binding
 )
 {
     internal GroupSpace Space => space;
@@ -19,7 +20,14 @@ internal sealed class ProposalValidator(
     internal SpaceAdmission Admission => admission;
 
     /// <summary>Returns the rejection, or null if the write may be appended.</summary>
-    internal RejectedException? Validate(PendingWrite write, Instant now) =>
+    /// <remarks>Also sets <see cref="PendingWrite.BindsSession"/>, which depends on the current members.</remarks>
+    internal RejectedException? Validate(PendingWrite write, Instant now)
+    {
+        write.BindsSession = binding.Binds(write);
+        return FindRejection(write, now);
+    }
+
+    private RejectedException? FindRejection(PendingWrite write, Instant now) =>
         write.Form == WriteForm.SkipEntry && poison.ValidateSkip(write.Command.Span) is { } reason
             ? new RejectedException(RejectReason.SkipRefused, reason)
         : write.Form == WriteForm.CreateGroup && !members.ArePresent(write.Command)

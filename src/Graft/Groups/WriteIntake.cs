@@ -20,7 +20,7 @@ internal sealed class WriteIntake : IResumingGroup
 
     // Null if the state machine accepts arbitrary bytes.
     private readonly ICommandGate? _commands;
-    private readonly PendingWritePool _pool = new();
+    private readonly PendingWritePool _pool;
     private readonly List<PendingWrite> _prompt = [];
     private long _queuedBytes;
     private bool _isDraining;
@@ -32,8 +32,11 @@ internal sealed class WriteIntake : IResumingGroup
         BatchWindow window,
         GroupMeters meters,
         GroupInbox inbox,
-        ICommandGate? commands
-    ) =>
+        ICommandGate? commands,
+        WriteOrigin origin
+    )
+    {
+        _pool = new PendingWritePool { Origin = origin.Value };
         (_services, _settings, _view, _window, _meters, _inbox, _commands) = (
             services,
             settings,
@@ -43,6 +46,9 @@ internal sealed class WriteIntake : IResumingGroup
             inbox,
             commands
         );
+    }
+
+    internal WriteOrigin Origin => new(_pool.Origin);
 
     /// <summary>The total size of the commands that have not been appended to a log yet.</summary>
     internal long QueuedBytes => Interlocked.Read(ref _queuedBytes);
@@ -113,7 +119,8 @@ internal sealed class WriteIntake : IResumingGroup
         return task;
     }
 
-    private bool LacksVoters => _settings.Formation?.Admits(_view.Now.Membership) == false;
+    /// <summary>Whether a new cluster is still waiting for a majority of its expected voters.</summary>
+    internal bool LacksVoters => _settings.Formation?.Admits(_view.Now.Membership) == false;
 
     private async ValueTask<WriteResult> WriteOnceFormedAsync(
         ReadOnlyMemory<byte> command,

@@ -32,6 +32,7 @@ internal sealed record WritePath(
     {
         var space = new GroupSpace(this);
         var admission = new SpaceAdmission(Services, Core, space, Appended, Applier);
-        return new ProposalValidator(Settings.Group, Core, Log, Applier, Poison, Members, space, admission);
+        var binding = new SessionBinding(Core, Applier, Services.Peers, Intake);
+        return new ProposalValidator(Settings.Group, Core, Log, Applier, Poison, Members, space, admission, binding);
     }
 }

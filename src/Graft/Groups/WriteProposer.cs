@@ -335,16 +335,7 @@ internal sealed class WriteProposer
 
     private Memory<byte> Envelop(PendingWrite write, PayloadBlock block, long wall, long session)
     {
-        WriteOptions options = write.Options;
-        var envelope = new EntryEnvelope(
-            write.Form,
-            wall,
-            _random.NextUInt64(),
-            options.Session,
-            options.Sequence,
-            options.AnsweredBelow,
-            session
-        )
+        EntryEnvelope envelope = write.ToEnvelope(wall, _random.NextUInt64(), session) with
         {
             HaltsOlderReleases = write.Form == WriteForm.Command && _apply.HaltsOlderReleases(write.Command),
         };

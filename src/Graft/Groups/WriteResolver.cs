@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -6,6 +7,30 @@ namespace Graft;
 internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedView view)
 {
     private static readonly TimeSpan DiskPause = TimeSpan.FromMilliseconds(10);
+
+    private WriteOrigin Origin => path.Intake.Origin;
+
+    /// <summary>Returns whether a sequence number is known to be used up, without fencing the number.</summary>
+    internal async ValueTask<bool> IsSettledAsync(WriteOptions write, CancellationToken cancellation)
+    {
+        if (write.Session == 0 || SingleWrite.Is(write.Session))
+        {
+            return false;
+        }
+
+        try
+        {
+            await reads.ReadAsync(ReadConsistency.Linearizable, query: null, default, cancellation);
+        }
+        catch (ReadFailedException)
+        {
+            return false;
+        }
+
+        // The table of a node that is restoring a snapshot may lack a live session, so "expired" proves nothing.
+        var envelope = new EntryEnvelope { Session = write.Session, Sequence = write.Sequence };
+        return path.Applier.State.Sessions.Peek(envelope) is not (SessionVerdict.Apply or SessionVerdict.Expired);
+    }
 
     /// <summary>Determines the outcome of a write by sequence number or by log position.</summary>
     /// <remarks>
@@ -17,9 +42,18 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
     internal async ValueTask<ResolvedWrite> ResolveAsync(WriteId write, TimeSpan timeout)
     {
         TimeSpan allowed = timeout > TimeSpan.Zero ? timeout : path.Settings.DefaultTimeout;
+        if (write.Origin != 0 && write.Origin != Origin.Value)
+        {
+            throw UnknownOutcomeException.OfOtherOrigin(write);
+        }
+
         try
         {
             return write.Session != 0 ? await FenceAsync(write, allowed) : await LookUpAsync(write, allowed);
+        }
+        catch (RejectedException fenced) when (IsVerdict(fenced, write) && Origin.IsForeignSingle(write.Session))
+        {
+            throw UnknownOutcomeException.OfOtherOrigin(write);
         }
         catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired)
         {
@@ -218,7 +252,7 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
                             $"The log of this node has been compacted up to {core.Log.Base}, so the entry at index "
                                 + $"{entry.Index} can no longer be looked up. Ask the node that received the "
                                 + "write, or check the data before you retry.",
-                            new WriteId(entry, 0, 0)
+                            new WriteId(entry, 0, 0) { Origin = Origin.Value }
                         )
                     );
                 }

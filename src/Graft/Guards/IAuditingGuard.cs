@@ -8,6 +8,9 @@ internal interface IAuditingGuard : INodeGuard
     /// <summary>Returns the account that a client is logged in to, or null.</summary>
     string? AccountOf(Hello caller);
 
+    /// <summary>Returns whether a client may resolve the writes of other accounts.</summary>
+    bool MayResolveAll(Hello caller);
+
     /// <summary>Returns the <see cref="AuditEvent.Action"/> of a command, or null for an ordinary write.</summary>
     string? DescribeForAudit(ReadOnlyMemory<byte> command);
 

@@ -207,6 +207,11 @@ internal sealed class CallService(
         // Copy the command, because the connection owns the request body.
         ReadOnlyMemory<byte> sent = call.Command.ToArray();
         ReadOnlyMemory<byte> command = GuardOf(request)?.AdmitWrite(request.Caller, call.Form, sent) ?? sent;
+        if (request.Caller.Node is null)
+        {
+            call = call with { Options = SessionAccess.Admit(call, request.Caller, guard, group.Origin) };
+        }
+
         if (Router is { } router && call.Form == WriteForm.Command && request.Caller.Node is null)
         {
             await router.CheckWriteAsync(group.Id, sent, request.Remaining, cancellation);

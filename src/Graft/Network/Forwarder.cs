@@ -324,7 +324,7 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
         WriteAttempt attempt = await SendAsync(
             Planted.ForwardedToFirstGroup ? GroupRegistry.First : group.Id,
             leader,
-            new WriteCall(WriteForm.OpenSession, default, lifetime),
+            new WriteCall(WriteForm.OpenSession, new WriteOptions { Sequence = group.Origin.Nodes }, lifetime),
             hops: 0,
             deadline,
             leaderChanged

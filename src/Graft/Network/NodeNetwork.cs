@@ -25,6 +25,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private readonly DirectoryVerdicts _verdicts;
     private readonly ulong _start;
     private readonly SortedDictionary<NodeId, TimeSpan> _timeouts = [];
+    private readonly ConcurrentDictionary<NodeId, ulong> _features = new();
     private long _shortestTimeout = long.MaxValue;
     private Task? _disposed;
     private ulong _announcedEpoch;
@@ -296,6 +297,9 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
+    bool? IPeers.Supports(NodeId node, ulong feature) =>
+        _features.TryGetValue(node, out ulong features) ? (features & feature) != 0 : null;
+
     LinkStatus? IPeers.LinkOf(NodeId node) => _endpoint.FindPeer(node)?.Status;
 
     Incarnation IPeers.IncarnationOf(NodeId node) =>
@@ -424,6 +428,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     {
         _conflicts.End(node);
         _verdicts.OnAccepted(welcome);
+        _features[node] = welcome.Features;
         RecordTimeout(node, welcome.ElectionTimeout);
         _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);

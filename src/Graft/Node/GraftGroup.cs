@@ -37,6 +37,8 @@ public sealed partial class GraftGroup
     /// <summary>A consistent view of the group's state on this node.</summary>
     internal GroupView View => _actor.View;
 
+    internal GroupSessions Sessions => new(_actor);
+
     internal SwitchPreflight SwitchPreflight => _leaderRequests.PreflightOf(_actor);
 
     /// <summary>The group's election timeout on this node.</summary>
@@ -416,24 +418,14 @@ public sealed partial class GraftGroup
     /// The idle time after which the session expires. Must be positive. Each write in the session resets the timer. If
     /// a group has more than 16,384 sessions, those that have been idle longest expire early.
     /// </param>
-    /// <returns>The session ID, for <see cref="WriteOptions.Session"/>.</returns>
+    /// <returns>The session ID, for <see cref="WriteOptions.Session"/>. It is valid only in this group.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The lifetime is not positive.</exception>
     /// <exception cref="RejectedException">No session was opened.</exception>
     /// <exception cref="UnknownOutcomeException">
     /// A session may have been opened, but the ID is unknown. Open another session; the unused one will expire.
     /// </exception>
-    public async ValueTask<ulong> OpenSessionAsync(TimeSpan lifetime)
-    {
-        CallerContext.Leave();
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(lifetime, TimeSpan.Zero);
-        WriteResult opened = await _actor.WriteAsync(
-            WriteForm.OpenSession,
-            BitConverter.GetBytes(lifetime.Ticks),
-            default,
-            CancellationToken.None
-        );
-        return opened.Index.Value;
-    }
+    public ValueTask<ulong> OpenSessionAsync(TimeSpan lifetime) =>
+        Sessions.OpenAsync(_actor.Origin.Application, lifetime);
 
     /// <summary>
     /// Changes the membership through the current leader, within the default timeout. For plans, addresses and

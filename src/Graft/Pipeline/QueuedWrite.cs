@@ -21,15 +21,10 @@ internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed
     internal string? Bug { get; set; }
 
     internal EntryEnvelope Envelope =>
-        new(
-            IsFenced ? WriteForm.Fence : write.Form,
-            wallTicks,
-            seed,
-            write.Options.Session,
-            write.Options.Sequence,
-            write.Options.AnsweredBelow,
-            sessionTicks
-        );
+        write.ToEnvelope(wallTicks, seed, sessionTicks) with
+        {
+            Form = IsFenced ? WriteForm.Fence : write.Form,
+        };
 
     /// <summary>The sequence number that the write's entry consumes, or the default value if there is none.</summary>
     internal SessionNumber Number =>

@@ -64,6 +64,9 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     /// </summary>
     internal bool NeedsValidation { get; set; }
 
+    /// <inheritdoc cref="EntryEnvelope.BindsSession"/>
+    internal bool BindsSession { get; set; }
+
     /// <summary>The meters that measure this write, or null if the write is not measured.</summary>
     internal GroupMeters? Meters { get; set; }
 
@@ -88,7 +91,10 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal int Size => EntryEnvelope.SizeOf(Form, Options.Session != 0, Command.Length);
 
-    internal WriteId Id => new(Entry, Options.Session, Options.Sequence);
+    internal WriteId Id =>
+        Options.Session != 0 ? new WriteId(Entry, Options.Session, Options.Sequence)
+        : Entry != EntryId.Zero ? new WriteId(Entry, 0, 0) { Origin = _pool.Origin }
+        : default;
 
     internal ValueTask<WriteResult> Task => new(this, _source.Version);
 
@@ -101,7 +107,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     )
     {
         (Form, Command, Options, Deadline, Hops, Entry) = (form, command, options, deadline, hops, default);
-        (IsInDoubt, _isEnded, _holders) = (false, 0, 2);
+        (IsInDoubt, BindsSession, _isEnded, _holders) = (false, false, 0, 2);
         (Meters, Trace, AppendedAt, LoopScore, _resumer, _isAwaitedAnywhere) = (null, null, 0, 0, null, false);
 
         // When called while a connection's requests are being read, the continuation is our own short code and may run
@@ -109,6 +115,12 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         _isServed = InlineWork.IsGathering;
         _source.RunContinuationsAsynchronously = true;
     }
+
+    internal EntryEnvelope ToEnvelope(long wallTicks, ulong seed, long sessionTicks) =>
+        new(Form, wallTicks, seed, Options.Session, Options.Sequence, Options.AnsweredBelow, sessionTicks)
+        {
+            BindsSession = BindsSession,
+        };
 
     /// <summary>Records the write's log entry.</summary>
     /// <param name="entry">The entry.</param>

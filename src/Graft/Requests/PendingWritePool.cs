@@ -9,6 +9,9 @@ internal sealed class PendingWritePool
 
     private readonly ConcurrentQueue<PendingWrite> _free = new();
 
+    /// <summary>The <see cref="WriteId.Origin"/> of the pool's writes.</summary>
+    internal ulong Origin { get; init; }
+
     internal PendingWrite Rent() => _free.TryDequeue(out PendingWrite? write) ? write : new PendingWrite(this);
 
     internal void Return(PendingWrite write)

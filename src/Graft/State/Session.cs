@@ -4,7 +4,8 @@ namespace Graft;
 
 /// <summary>The replicated state of one client session.</summary>
 /// <param name="id">
-/// The index of the entry that opened the session, or the caller's own ID for a <see cref="SingleWrite"/>.
+/// An ID from <see cref="WriteOrigin.SessionOf"/>, the index of the entry that opened a session without an owner, or
+/// the caller's own ID for a <see cref="SingleWrite"/>.
 /// </param>
 /// <param name="lifetime">The idle timeout, in units of 100 ns.</param>
 internal sealed class Session(ulong id, long lifetime)

@@ -75,8 +75,10 @@ internal sealed class SessionTable
     /// <summary>The total size of the cached responses. Thread-safe.</summary>
     internal long AnswerBytes => Interlocked.Read(ref _answerBytes);
 
+    internal bool Contains(ulong id) => _sessions.ContainsKey(id);
+
     /// <summary>Opens a session.</summary>
-    /// <param name="index">The index of the entry that opens the session. Becomes the session ID.</param>
+    /// <param name="index">The session ID, as it is returned in place of the opening entry's index.</param>
     /// <param name="clock">The session clock in that entry.</param>
     /// <param name="lifetime">
     /// The idle timeout. Taken from the log, because a local option could differ between nodes.

@@ -19,4 +19,6 @@ internal enum StateRowKind : byte
     Void = 7,
 
     MachineVersion = 8,
+
+    BindsSessions = 9,
 }

@@ -21,6 +21,7 @@ namespace Graft;
 /// skip      6, index                   1: the entry was skipped
 /// void      7, index                   1: the entry was void
 /// version   8                          the active state machine version i32; no row for version 0
+/// binding   9                          1: the group has opened a session with an owner
 /// </code>
 /// </remarks>
 internal sealed class StateRows(SystemState state, MachineContext context)
@@ -72,6 +73,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
             MarkChanged(new StateKey(StateRowKind.MachineVersion));
         }
 
+        if (state.BindsSessions)
+        {
+            MarkChanged(new StateKey(StateRowKind.BindsSessions));
+        }
+
         state.Sessions.MarkAllChanged(this);
         return Take(applied, replacesRows: true);
     }
@@ -117,6 +123,9 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                 case StateRowKind.MachineVersion:
                     Require(value.Length == sizeof(int), key);
                     state.MachineVersion = BinaryPrimitives.ReadInt32LittleEndian(value.Span);
+                    break;
+                case StateRowKind.BindsSessions:
+                    state.BindsSessions = true;
                     break;
                 case StateRowKind.Session:
                     Require(state.Sessions.TryReadRow(key, value), key);
@@ -167,7 +176,7 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                     : null;
             case StateRowKind.Group:
                 return state.Groups.RowOf(new GroupId(key.Owner));
-            case StateRowKind.Skip:
+            case StateRowKind.Skip or StateRowKind.BindsSessions:
                 return Mark;
             case StateRowKind.Void when state.Executions.Voids.IsVoid(new LogIndex(key.Owner)) == true:
                 return Mark;

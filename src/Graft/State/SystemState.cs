@@ -11,7 +11,7 @@ namespace Graft;
 /// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
-///      0     4  version: the lowest of 2 to 5 that can hold the state, so that older versions can read it
+///      0     4  version: the lowest of 2 to 6 that can hold the state, so that older versions can read it
 ///      4     8  the time of the last command, 100 ns since 1970-01-01
 ///     12     4  length of the address book, a
 ///     16     8  length of the session table, s
@@ -23,10 +23,12 @@ namespace Graft;
 ///      …        the execution chain: two execution IDs, then the void entries; from version 4
 ///      …     4  the active state machine version; from version 5
 /// </code>
+/// Version 6 has the layout of version 5, and means that <see cref="BindsSessions"/> is set.
 /// </remarks>
 internal sealed class SystemState
 {
-    private const uint Version = 5;
+    private const uint Version = 6;
+    private const uint VersionWithoutBinding = 5;
     private const uint VersionWithoutMachineVersion = 4;
     private const uint VersionWithoutExecutions = 3;
     private const uint VersionWithoutSkips = 2;
@@ -47,6 +49,9 @@ internal sealed class SystemState
 
     /// <summary>The active state machine version (<see cref="IVersionedStateMachine"/>).</summary>
     internal int MachineVersion { get; set; }
+
+    /// <summary>Whether the group has ever opened a session with an owner.</summary>
+    internal bool BindsSessions { get; set; }
 
     /// <summary>The timestamp of the last command. No later command gets an earlier one.</summary>
     internal long WallTicks { get; private set; }
@@ -124,14 +129,16 @@ internal sealed class SystemState
         int addresses = Addresses.Size;
         long sessions = Sessions.Size;
         int groups = Groups.Size;
+        int machineVersion = Planted.VersionNotInSnapshot ? 0 : MachineVersion;
         uint version =
-            MachineVersion > 0 && !Planted.VersionNotInSnapshot ? Version
+            BindsSessions ? Version
+            : machineVersion > 0 ? VersionWithoutBinding
             : !Executions.IsEmpty ? VersionWithoutMachineVersion
             : Skips.Entries.Count > 0 ? VersionWithoutExecutions
             : VersionWithoutSkips;
         int skips = version > VersionWithoutSkips ? Skips.Size : 0;
         int executions = version > VersionWithoutExecutions ? ExecutionChain.IdsSize + Executions.Voids.Size : 0;
-        int machine = version == Version ? sizeof(int) : 0;
+        int machine = version > VersionWithoutMachineVersion ? sizeof(int) : 0;
         byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + skips + executions + machine];
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, version);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(4), WallTicks);
@@ -154,7 +161,7 @@ internal sealed class SystemState
 
         if (machine > 0)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^machine), MachineVersion);
+            BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^machine), machineVersion);
         }
 
         return bytes;
@@ -237,8 +244,8 @@ internal sealed class SystemState
             Executions.Clear();
         }
 
-        MachineVersion = 0;
-        if (version == Version)
+        (MachineVersion, BindsSessions) = (0, version > VersionWithoutBinding);
+        if (version > VersionWithoutMachineVersion)
         {
             content.ReadExactly(head[..sizeof(int)]);
             MachineVersion = BinaryPrimitives.ReadInt32LittleEndian(head);

@@ -54,15 +54,18 @@ internal sealed class HttpCaller : IDisposable
     }
 
     /// <summary>Posts bytes and returns the status and body, separated by a space.</summary>
-    internal async Task<string> SendBytesAsync(string path, byte[] body)
+    internal async Task<string> SendBytesAsync(string path, byte[] body, params (string Name, string Value)[] headers)
     {
         using var content = new ByteArrayContent(body);
         content.Headers.TryAddWithoutValidation("Content-Type", "application/octet-stream");
-        using HttpResponseMessage response = await _client.PostAsync(
-            new Uri(path, UriKind.Relative),
-            content,
-            TestContext.Current.CancellationToken
-        );
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(path, UriKind.Relative));
+        request.Content = content;
+        foreach ((string name, string value) in headers)
+        {
+            request.Headers.TryAddWithoutValidation(name, value);
+        }
+
+        using HttpResponseMessage response = await _client.SendAsync(request, TestContext.Current.CancellationToken);
         string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         return string.Create(CultureInfo.InvariantCulture, $"{(int)response.StatusCode} {text}").TrimEnd();
     }

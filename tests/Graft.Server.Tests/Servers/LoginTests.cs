@@ -328,10 +328,7 @@ public sealed class LoginTests : IAsyncLifetime
 
         Assert.Contains("secret", first, StringComparison.Ordinal);
         Assert.Equal(first, again);
-        Assert.Equal(
-            "403 Another user already used this session sequence number, so its result is not available to you.",
-            other
-        );
+        Assert.StartsWith($"409 Session {session} belongs to another account", other, StringComparison.Ordinal);
         Assert.Equal(ReplyStatus.Rejected, fenced.Status);
         Assert.DoesNotContain(
             "secret",

@@ -118,6 +118,7 @@ internal sealed class ScriptedDatabase(GraftGroup group) : ISqlDatabase
         CommandSender? sender,
         Stream source,
         TimeSpan lifetime,
+        WriteOptions options,
         IProgress<long> progress,
         CancellationToken cancellation
     ) => throw new NotSupportedException("It's scripted.");

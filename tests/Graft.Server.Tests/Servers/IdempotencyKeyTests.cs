@@ -1,0 +1,274 @@
+using System.Globalization;
+using System.Text;
+using Graft.Client;
+using Graft.Network;
+using Graft.Testing;
+
+namespace Graft.Server.Tests;
+
+/// <summary>Every route that writes honors a key, and a key works only for the owner of its session.</summary>
+[Trait("Tier", "All")]
+public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<SecuredServer>, IAsyncLifetime
+{
+    private const string Sql = "INSERT INTO t VALUES (1)";
+    private const string Insert = $"[\"{Sql}\"]";
+    private const string Step = $$"""{"stmt":{"sql":"{{Sql}}"} }""";
+    private const string Batch = $$"""{"batch":{"steps":[{{Step}}]} }""";
+    private const string Pipeline = $$"""{"requests":[{"type":"execute","stmt":{"sql":"{{Sql}}"} }]}""";
+    private const string Repeated = "Idempotency-Key was already used";
+
+    private readonly Dictionary<string, string> _tokens = [];
+
+    private GraftServer Server => cluster.First.Server;
+
+    private static CancellationToken Over => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        foreach ((string user, string permission) in new[] { ("root", "admin"), ("ada", "write"), ("bob", "write:t") })
+        {
+            await cluster.SetAsync(user, permission);
+            _tokens[user] = await cluster.AddTokenAsync(user);
+        }
+
+        await AskAsync("POST /db/execute", """["DROP TABLE IF EXISTS t","CREATE TABLE t(a)"]""");
+    }
+
+    public ValueTask DisposeAsync() => default;
+
+    [Fact]
+    public async Task Every_route_honors_the_key_or_is_documented_as_harmless()
+    {
+        string page = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs", "server", "http-api.md"), Over);
+        string harmless = page.Split("| Why a repetition is harmless |")[1].Split("\n\n")[0];
+        (ulong session, int number) = (await OpenAsync("root"), 0);
+
+        foreach (Route route in Server.Routes.Where(static each => !each.PostReads || each.Keys != default))
+        {
+            foreach (string method in route.Methods.Split(", ").Where(static each => each != "GET"))
+            {
+                if (route.Keys == KeyHandling.Harmless)
+                {
+                    Assert.Contains($"`{route.Path}`", harmless, StringComparison.Ordinal);
+                    continue;
+                }
+
+                string key = $"{session}/{++number}";
+                string first = await SendSampleAsync(route, method, key);
+                await AskAsync("POST /db/execute", Insert);
+                string before = await CountAsync();
+                string second = await SendSampleAsync(route, method, key);
+
+                string report = $"{method} {route.Path}: {first}, then {second}";
+                Assert.True(first[0] == '2' || route is { Keys: KeyHandling.Claimed, Path: not "/" }, report);
+                Assert.False(first.Contains(Repeated, StringComparison.Ordinal), report);
+                Assert.True(
+                    (second == first && first[0] == '2') || second.Contains(Repeated, StringComparison.Ordinal),
+                    report
+                );
+                Assert.True(before == await CountAsync(), report);
+            }
+        }
+
+        Assert.True(number > 20);
+    }
+
+    [Theory]
+    [InlineData("/db/execute?tx=begin&commit")]
+    [InlineData("/db/load")]
+    public async Task A_repetition_gets_the_first_response_even_if_the_statement_would_now_fail(string path)
+    {
+        const string Unique = "INSERT INTO t(rowid) VALUES (7)";
+        string body = path == "/db/load" ? Unique + new string(' ', 600_000) : $"[\"{Unique}\"]";
+        string key = $"{await OpenAsync("root")}/1";
+
+        string first = await AskAsync($"POST {path}", body, key);
+        ulong before = Server.Node.Group().Applied.Value;
+        string second = await AskAsync($"POST {path}", body, key);
+
+        Assert.Matches("^200 (?!.*error)", first);
+        Assert.Equal(first, second);
+        Assert.InRange(Server.Node.Group().Applied.Value - before, 0UL, 2UL);
+    }
+
+    [Fact]
+    public async Task A_request_in_an_open_transaction_runs_once()
+    {
+        (string key, string transaction) = ($"{await OpenAsync("root")}/1", await BeginAsync());
+
+        await AskAsync($"POST /db/execute?tx={transaction}", Insert, key);
+        string second = await AskAsync($"POST /db/execute?tx={transaction}", Insert, key);
+        await AskAsync($"POST /api/v1/transactions/commit?tx={transaction}");
+
+        Assert.Matches($"^409 .*{Repeated}", second);
+        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_claimed_key_does_not_resolve_as_applied()
+    {
+        ulong session = await OpenAsync("root");
+
+        string failed = await AskAsync("POST /api/v1/tokens", """{"user":"nobody"}""", $"{session}/1");
+
+        Assert.StartsWith("404", failed, StringComparison.Ordinal);
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=1"));
+    }
+
+    [Fact]
+    public async Task Another_account_can_neither_use_nor_cancel_a_key()
+    {
+        ulong session = await OpenAsync("ada");
+        await using CallConnection bob = await ConnectAsync("bob");
+
+        foreach (string user in (string[])["bob", "root"])
+        {
+            Assert.Matches("^409 .*another account", await AskAsync("POST /db/execute", Insert, $"{session}/1", user));
+        }
+
+        foreach (WriteForm form in (WriteForm[])[WriteForm.Fence, WriteForm.KeepAlive, WriteForm.CloseSession])
+        {
+            Assert.Equal(RejectReason.SessionExpired, (await CallAsync(bob, form, session)).Reason);
+        }
+
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=1", "bob"));
+        _tokens["ada"] = await cluster.AddTokenAsync("ada");
+        Assert.Matches("^200 .*rows_affected", await AskAsync("POST /db/execute", Insert, $"{session}/1", "ada"));
+        Assert.Equal("applied", await ResolveAsync($"session={session}&sequence=1"));
+        await using CallConnection root = await ConnectAsync("root");
+        Assert.NotNull((await CallAsync(root, WriteForm.Fence, session)).Result);
+    }
+
+    [Fact]
+    public async Task A_native_session_belongs_to_the_same_account_over_http()
+    {
+        await using CallConnection ada = await ConnectAsync("ada");
+
+        string key = $"{(await CallAsync(ada, WriteForm.OpenSession, 0)).Result!.Value.Index.Value}/1";
+
+        Assert.Matches("^409", await AskAsync("POST /db/execute", Insert, key, "bob"));
+        Assert.Matches("^200", await AskAsync("POST /db/execute", Insert, key, "ada"));
+    }
+
+    [Fact]
+    public async Task The_session_of_a_node_serves_lookups_of_any_account_but_no_keys()
+    {
+        ulong session = await Server.Node.Group().Sessions.OpenOwnAsync(TimeSpan.FromHours(1));
+
+        Assert.Matches("^409", await AskAsync("POST /db/execute", Insert, $"{session}/1", "bob"));
+        Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=1", "bob"));
+    }
+
+    [Fact]
+    public async Task Only_a_write_id_of_this_cluster_resolves_as_rejected()
+    {
+        WriteOrigin origin = Server.Node.Group().Sessions.Origin;
+        string entry = $"entry=99.{Server.Node.Group().Applied.Value}";
+        await using var client = new GraftClient(
+            new ClientOptions { Seeds = [Server.Address], Credential = Credential.OfToken(_tokens["root"]) }
+        );
+
+        Assert.Equal("rejected", await ResolveAsync($"{entry}&origin={origin.Value}"));
+        Assert.Equal("unknown", await ResolveAsync($"{entry}&origin={origin.Value ^ 2}"));
+        Assert.Equal("unknown", await ResolveAsync(entry));
+        await Assert.ThrowsAsync<RejectedException>(() => ResolveSingleAsync(origin.MarkSingle(1)));
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => ResolveSingleAsync(~origin.MarkSingle(1)));
+
+        async Task ResolveSingleAsync(ulong drawn)
+        {
+            WriteOptions single = SingleWrite.Name(drawn, SingleWrite.LifetimeMax.Ticks);
+            await client.ResolveAsync(new WriteId(default, single.Session, single.Sequence), HangLimit.Duration, Over);
+        }
+    }
+
+    // A length-delimited protobuf field.
+    private static string Field(int number, string content) =>
+        $"{(char)((number << 3) | 2)}{(char)Encoding.UTF8.GetByteCount(content)}{content}";
+
+    private static ValueTask<WriteAttempt> CallAsync(CallConnection connection, WriteForm form, ulong session)
+    {
+        byte[] lifetime = form == WriteForm.OpenSession ? BitConverter.GetBytes(TimeSpan.TicksPerHour) : [];
+        byte[] body = new WriteCall(form, new WriteOptions { Session = session, Sequence = 1 }, lifetime).Encode();
+        return WriteAttempt.OfAsync(
+            "the node",
+            connection.CallAsync(CallMethod.Write, GraftNode.DefaultGroup, body, HangLimit.Duration, Over)
+        );
+    }
+
+    // A route whose handler honors the key needs a valid request here. A claim precedes the request's validation.
+    private async Task<string> SendSampleAsync(Route route, string method, string key)
+    {
+        string request = $"{method} {route.Path}";
+        switch (request)
+        {
+            case "POST /db/load" or "POST /boot":
+                using (var file = new MemoryStream())
+                {
+                    await AskAsync("POST /db/execute", """["INSERT INTO t VALUES ('file')"]""");
+                    await CountAsync();
+                    await Server.Database.Machine.BackupAsync(file, vacuum: false, Over);
+                    await AskAsync(
+                        "POST /db/execute",
+                        """["DELETE FROM t WHERE rowid = (SELECT max(rowid) FROM t)"]"""
+                    );
+                    return await cluster.First.Client.SendBytesAsync(route.Path, file.ToArray(), Headers("root", key));
+                }
+
+            case "POST /api/v1/transactions/commit":
+                string transaction = await BeginAsync();
+                await AskAsync($"POST /db/execute?tx={transaction}", Insert);
+                return await AskAsync($"{request}?tx={transaction}", "", key);
+            case "DELETE /api/v1/users":
+                await cluster.SetAsync("eve", "read");
+                return await AskAsync($"{request}?name=eve", null, key);
+            case "POST /db/query":
+                return await AskAsync($"{request}?tx=begin&commit", Insert, key);
+        }
+
+        string body = route.Path switch
+        {
+            "/db/execute" or "/db/request" => Insert,
+            "/api/v1/settings" => """{"drop_table_cascade":true}""",
+            "/api/v1/users" => """{"name":"eve"}""",
+            "/api/v1/tokens" => """{"user":"ada"}""",
+            "/" => $$"""{"statements":{{Insert}}}""",
+            "/v1/execute" => Step,
+            "/v1/batch" or "/v3/cursor" => Batch,
+            "/v2/pipeline" or "/v3/pipeline" => Pipeline,
+            "/v3-protobuf/pipeline" => Field(2, Field(2, Field(1, Field(1, Sql)))),
+            "/v3-protobuf/cursor" => Field(2, Field(1, Field(2, Field(1, Sql)))),
+            _ => "",
+        };
+        return await AskAsync(request, body, key);
+    }
+
+    private ValueTask<CallConnection> ConnectAsync(string user) =>
+        CallConnection.OpenAsync(
+            new CallConnectionOptions { Credential = Credential.OfToken(_tokens[user]) },
+            new SocketNetwork(),
+            Server.Address,
+            TimeProvider.System,
+            Over
+        );
+
+    private async Task<ulong> OpenAsync(string user) =>
+        ulong.Parse((await AskAsync("POST /api/v1/sessions", user: user)).Split('"')[3], CultureInfo.InvariantCulture);
+
+    private async Task<string> BeginAsync() => (await AskAsync("POST /api/v1/transactions?lock")).Split('"')[3];
+
+    private async Task<string> ResolveAsync(string id, string user = "root") =>
+        (await AskAsync($"GET /api/v1/outcome?{id}", user: user)).Split('"')[3];
+
+    private Task<string> CountAsync() => AskAsync("GET /db/query?level=linearizable&q=SELECT+count(*)+FROM+t");
+
+    private Task<string> AskAsync(string request, string? body = null, string? key = null, string user = "root")
+    {
+        string[] parts = request.Split(' ');
+        return cluster.First.Client.AskAsync(new HttpMethod(parts[0]), parts[1], body, headers: Headers(user, key));
+    }
+
+    private (string, string)[] Headers(string user, string? key) =>
+        key is null
+            ? [SecuredServer.Bearer(_tokens[user])]
+            : [SecuredServer.Bearer(_tokens[user]), (IdempotencyKey.Header, key)];
+}
