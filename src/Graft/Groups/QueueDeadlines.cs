@@ -95,7 +95,8 @@ internal sealed class QueueDeadlines(
     private void AssignNumber(QueuedWrite queued)
     {
         EntryEnvelope envelope = queued.Envelope;
-        WriteOptions name = SingleWrite.Name(random.NextUInt64(), envelope.SessionTicks + NumberLifetime.Ticks);
+        ulong drawn = intake.Origin.MarkSingle(random.NextUInt64());
+        WriteOptions name = SingleWrite.Name(drawn, envelope.SessionTicks + NumberLifetime.Ticks);
         envelope = envelope with { Session = name.Session, Sequence = name.Sequence, AnsweredBelow = 0 };
 
         // A full session table would refuse the number, and with it the write.

@@ -34,7 +34,7 @@ internal readonly struct GroupSessions(GroupActor actor)
     /// <inheritdoc cref="WriteOrigin.DemandSession" path="/exception"/>
     internal void Demand(ulong session, string? account)
     {
-        // Only native clients create single-write sessions, so this one belongs to someone else.
+        // Only nodes and native clients create single-write sessions, whose IDs don't name an account.
         if (SingleWrite.Is(session))
         {
             throw WriteOrigin.CreateRefusal(session);
