@@ -7,7 +7,7 @@ namespace Graft.Architecture.Tests;
 public sealed class PublicMemberTests
 {
     // The only members of an inner project that applications use: the embedded database, its replication mode,
-    // its settings, transactions and row changes.
+    // its settings, transactions and row changes, and the ID of a write, which applications store.
     private static readonly string[] EmbeddedApi =
     [
         "Graft.Sqlite.SqliteDatabase.",
@@ -24,6 +24,7 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.SqliteOptions.MemoryBytes.",
         "Graft.Sqlite.SqliteOptions.Replication.",
         "Graft.Sqlite.SqliteStateMachine.Replication.",
+        "Graft.WriteId.Origin.",
     ];
 
     // The projects that applications reference. All others are inner projects.
