@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Graft.Cli.Tests;
 
 /// <summary>Commands that the SQL shell passes to the system's shell.</summary>
@@ -15,5 +17,16 @@ public sealed class ShellOutputTests : IDisposable
         Assert.Equal(0, ShellOutput.Run($"echo text > \"{file}\""));
 
         Assert.Equal("text", File.ReadAllText(file).Trim());
+    }
+
+    // Only on Windows is the default not UTF-8, so the bytes that a command receives would prove nothing elsewhere.
+    [Fact]
+    public void Text_is_piped_as_UTF8_without_a_byte_order_mark_on_every_platform()
+    {
+        Encoding? encoding = ShellOutput.StartInfoFor("sort", takesInput: true).StandardInputEncoding;
+
+        Assert.NotNull(encoding);
+        Assert.Empty(encoding.GetPreamble());
+        Assert.Equal("Zürich 東京"u8.ToArray(), encoding.GetBytes("Zürich 東京"));
     }
 }

@@ -64,6 +64,16 @@ public sealed class DemoTests : IAsyncDisposable
         await _demo.AssertEndedAsync(0, Bound);
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Loading_the_sample_data_may_take_longer_than_the_request_timeout()
+    {
+        _demo = Start("demo", "--port", "0", "--nodes", "1", "--no-input", "--seconds", "0.1", "--timeout", "1ms");
+
+        await _demo.ReadAsync("Loaded sample data: ", Bound);
+        await _demo.AssertEndedAsync(0, Bound);
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_demo is not null)
@@ -79,7 +89,7 @@ public sealed class DemoTests : IAsyncDisposable
     private ExampleProcess Start(params string[] typed) =>
         ExampleProcess.Start(
             GraftCommand.Project,
-            [.. typed, "--timeout", HangLimit.Argument],
+            typed is [.., "--timeout", _] ? typed : [.. typed, "--timeout", HangLimit.Argument],
             ("TMPDIR", _root),
             ("DOTNET_EnableDiagnostics", "0")
         );

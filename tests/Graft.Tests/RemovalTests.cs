@@ -61,6 +61,29 @@ public sealed class RemovalTests
             Assert.True(back.Removed.IsCompleted);
         });
 
+    [Fact]
+    public void A_write_that_waits_for_a_leader_fails_when_the_node_learns_of_its_removal() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            GraftNode gone = world.Nodes["c"];
+            world.Network.Cut("c", "a");
+            world.Network.Cut("c", "b");
+            await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Remove(gone.Id));
+            await world.World.DelayAsync(TimeSpan.FromMinutes(1));
+            Task write = MemoryCluster.WriteAsync(gone, "x", new WriteOptions { Timeout = TimeSpan.FromMinutes(4) });
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            Assert.Equal(1, Assert.Single((await gone.StatusAsync()).Groups).Pending.WritesHeld);
+
+            world.Network.Heal("c", "a");
+            world.Network.Heal("c", "b");
+            await gone.Removed;
+            await world.World.DelayAsync(TimeSpan.FromSeconds(2));
+
+            Assert.True(write.IsCompleted);
+            Assert.Equal(RejectReason.Removed, (await Assert.ThrowsAsync<RejectedException>(() => write)).Reason);
+        });
+
     // Seed 10092 of the full-node simulation: the bootstrap node has no seeds, and its log lists only nodes that are
     // also gone.
     [Fact]

@@ -124,7 +124,9 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
 
     private StreamWriter Pipe(string command) => (_program = Start(command, takesInput: true)).StandardInput;
 
-    private static Process Start(string command, bool takesInput)
+    private static Process Start(string command, bool takesInput) => Process.Start(StartInfoFor(command, takesInput))!;
+
+    internal static ProcessStartInfo StartInfoFor(string command, bool takesInput)
     {
         // cmd doesn't understand the escapes in an argument list. With /s, it removes only the outer quotes.
         ProcessStartInfo start = OperatingSystem.IsWindows()
@@ -136,7 +138,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
             (start.RedirectStandardInput, start.StandardInputEncoding) = (true, new UTF8Encoding(false));
         }
 
-        return Process.Start(start)!;
+        return start;
     }
 
     private async Task CloseAsync()

@@ -210,7 +210,7 @@ internal sealed class NodeHealthCollector : IDisposable
         };
     }
 
-    private static NodeVitals WithDisk(NodeVitals vitals, string directory)
+    internal static NodeVitals WithDisk(NodeVitals vitals, string directory)
     {
         // A server on a MemoryDisk may have no directory.
         DiskCapacity disk = Directory.Exists(directory) ? DiskCapacity.Of(directory) : DiskCapacity.Unknown;
