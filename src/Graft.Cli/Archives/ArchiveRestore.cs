@@ -212,12 +212,12 @@ internal sealed class ArchiveRestore
 
         if (restored.Fallback is { } reason)
         {
-            run.Inform($"restored an older point than requested, with {restored.Place}. {reason.Message}");
+            run.Warn($"restored an older point than requested, with {restored.Place}. {reason.Message}");
         }
 
         if (restored.IsEnd)
         {
-            run.Inform("the archive ends before the requested time; any later writes are not included");
+            run.Warn("the archive ends before the requested time; any later writes are not included");
         }
 
         if (target is null)
@@ -296,7 +296,7 @@ internal sealed class ArchiveRestore
                 );
             }
 
-            run.Inform($"the newest settings and webhooks can't be read: {failed.Failure.Message}");
+            run.Warn($"the newest settings and webhooks can't be read: {failed.Failure.Message}");
         }
 
         return metadata is not null ? MetadataRestore.Plan(metadata, source.Cluster, target, choice)

@@ -265,7 +265,7 @@ internal sealed class MetadataRestore
             omitted.Add($"foreign-keys={value} (restart every node with --foreign-keys {value})");
         }
 
-        omitted.ForEach(reason => Report.Omit(Settings, reason));
+        omitted.ForEach(reason => Report.Warn(Settings, reason));
         if (restored.Count > 0 || omitted.Count == 0)
         {
             Report.Include(Settings, restored.Count > 0 ? string.Join(", ", restored) : "the defaults");
@@ -289,7 +289,7 @@ internal sealed class MetadataRestore
                 string requirement = webhook.IncludesRows
                     ? "effects replication, and Graft 0.4.0 or later on all members"
                     : "effects replication";
-                Report.Omit(Webhooks, $"{webhook.Name} (requires {requirement})");
+                Report.Warn(Webhooks, $"{webhook.Name} (requires {requirement})");
                 continue;
             }
 

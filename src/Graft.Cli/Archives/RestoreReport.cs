@@ -6,15 +6,24 @@ namespace Graft.Cli;
 internal sealed class RestoreReport
 {
     private readonly List<(string Item, bool IsRestored, string Detail)> _lines = [];
+    private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
 
     internal void Include(string item, string detail) => _lines.Add((item, true, detail));
 
     internal void Omit(string item, string reason) => _lines.Add((item, false, reason));
 
+    /// <summary>Omits an item that the user expects to be restored, so that even a quiet restore lists it.</summary>
+    internal void Warn(string item, string reason)
+    {
+        Omit(item, reason);
+        _warnings.Add(reason);
+    }
+
     /// <summary>Formats one line for each item. Items with the same detail share a line.</summary>
-    internal string Describe(bool isPlan) =>
+    internal string Describe(bool isPlan, bool isQuiet = false) =>
         string.Concat(
             _lines
+                .Where(line => !isQuiet || _warnings.Contains(line.Detail))
                 .OrderBy(static line => !line.IsRestored)
                 .GroupBy(static line => (line.IsRestored, line.Detail), static line => line.Item)
                 .Select(items =>

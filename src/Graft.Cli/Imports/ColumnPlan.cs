@@ -44,6 +44,9 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
         && column.IsForNumbers
         && guess is { IsTyped: true, IsFromGraft: false, Notations: { IsNonFinite: true, First: not null } };
 
+    /// <summary>Whether the file's cells are text, and are stored exactly as written.</summary>
+    internal bool KeepsText => !guess.IsTyped && column is { Type: "TEXT", IsGenerated: false };
+
     private string TypeFlag => $"--type {ShellWord.Of(column.Name)}";
 
     private bool IsInferred => isNew && !isSpecified;

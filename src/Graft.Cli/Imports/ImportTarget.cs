@@ -99,9 +99,13 @@ internal sealed class ImportTarget
     }
 
     /// <summary>Notes for the user, such as which numbers are kept as text and which lose their formatting.</summary>
-    internal IEnumerable<string> Notes =>
-        Columns
-            .Zip(_plans)
+    internal IEnumerable<string> Notes => Explain(Columns.Zip(_plans));
+
+    /// <summary>The notes about columns whose values may not be stored as written.</summary>
+    internal IEnumerable<string> Warnings => Explain(Columns.Zip(_plans).Where(static each => !each.Second.KeepsText));
+
+    private IEnumerable<string> Explain(IEnumerable<(TableColumn First, ColumnPlan Second)> columns) =>
+        columns
             .SelectMany(each =>
                 each.First.IsGenerated
                     ? [$"{each.First.Name} is a generated column of {Table}, so the values in the file are ignored"]

@@ -12,6 +12,7 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
     private bool _isArray;
     private bool _isIndented;
     private bool _hasNaN;
+    private string? _firstRounded;
     private JsonResult? _result;
 
     internal override string ReadAs =>
@@ -60,6 +61,11 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
         if (_hasNaN)
         {
             Notes.Add("NaN is not valid JSON, and is imported as NULL");
+        }
+
+        if (_firstRounded is not null)
+        {
+            Notes.Add($"a number such as {_firstRounded} is rounded to about 16 digits");
         }
 
         if (_result?.Finish() is { } note)
@@ -261,9 +267,10 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
                 return options.Nulls.Contains(text, StringComparer.Ordinal) ? SqlValue.Null : SqlValue.FromText(text);
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
-            case JsonValueKind.Number
-                when !NumberText.IsRounded(value.GetRawText(), isReal: true)
-                    || (options.AllowsRounding && value.GetRawText().AsSpan().ContainsAny(".eE")):
+            case JsonValueKind.Number when !NumberText.IsRounded(value.GetRawText(), isReal: true):
+                return SqlValue.FromReal(double.Parse(value.GetRawText(), CultureInfo.InvariantCulture));
+            case JsonValueKind.Number when options.AllowsRounding && value.GetRawText().AsSpan().ContainsAny(".eE"):
+                _firstRounded ??= value.GetRawText();
                 return SqlValue.FromReal(double.Parse(value.GetRawText(), CultureInfo.InvariantCulture));
             default:
                 return SqlValue.FromText(Encoding.UTF8.GetBytes(value.GetRawText()));

@@ -288,6 +288,9 @@ internal sealed class Invocation
         }
     }
 
+    /// <summary>Reports changed or omitted data on standard error, even if <c>--quiet</c> is set.</summary>
+    internal void Warn(string line) => Terminal.Error.WriteLine(PlainText.Of(line));
+
     // Must not throw: the error being reported may be an unreadable configuration file, or a flag with a missing value.
     private static string? OutputOf(ParseResult typed, Globals globals, Terminal terminal)
     {

@@ -118,7 +118,7 @@ internal sealed partial class ShellSession(
 
         if (_counters.Note is { } note)
         {
-            _run.Inform(note);
+            _run.Warn(note);
         }
 
         if (IsInTransaction)

@@ -40,7 +40,7 @@ internal static partial class ArchiveUndo
         catch (Exception exception) when (exception is FailureException or DatabaseFileException or IOException)
         {
             // The undo itself was applied, so its outcome must still be reported.
-            run.Inform($"failed to keep the writes during the undo: {exception.Message}");
+            run.Warn($"failed to keep the writes during the undo: {exception.Message}");
             return plan.RecordCorrection(rewritten, new Dictionary<RevertedRow, string>());
         }
     }

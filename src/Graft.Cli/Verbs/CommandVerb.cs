@@ -69,7 +69,7 @@ internal static class CommandVerb
             statement = statement with { Sql = counters.RewriteScript(statement.Sql) };
             if (counters.Note is { } note)
             {
-                run.Inform(note);
+                run.Warn(note);
             }
 
             bool isAtomic = !run.Typed.GetValue(continueOnError);

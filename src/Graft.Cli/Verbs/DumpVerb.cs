@@ -52,7 +52,7 @@ internal static class DumpVerb
                 using DatabaseFile file = DatabaseFile.Open(copy, run.SqliteLibrary);
                 foreach (string omitted in file.Dump(run.Terminal.Data, run.Typed.GetValue(tables) ?? []))
                 {
-                    run.Inform($"skipped: {omitted}");
+                    run.Warn($"skipped: {omitted}");
                 }
             }
             catch (DatabaseFileException exception)

@@ -221,7 +221,7 @@ internal static class ImportVerb
         SqlUnit? unit;
         try
         {
-            unit = SqlUnit.Find(source, out total, run.Inform);
+            unit = SqlUnit.Find(source, out total, run.Warn);
         }
         catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {
@@ -347,6 +347,15 @@ internal static class ImportVerb
         var target = ImportTarget.Of(file, table, existingColumns, types);
         string plan = Describe(file, source.Path, target);
         string[] notes = [.. file.Notes, .. target.Notes];
+        if (run.IsQuiet)
+        {
+            // Otherwise, these are printed as part of the plan.
+            foreach (string warning in file.Notes.Concat(target.Warnings))
+            {
+                run.Warn($"warning: {warning}");
+            }
+        }
+
         if (run.Typed.GetValue(DryRun))
         {
             await ReportAsync(

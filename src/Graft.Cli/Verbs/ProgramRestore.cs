@@ -94,7 +94,7 @@ internal sealed class ProgramRestore(
             run.IsJson
                 ? Json("ApplicationRestored", given, source, replaced, safety, space: null, index)
                 : $"restored {string.Join(", ", replaced)} from {given} at index {Words.Number(index)}: "
-                    + $"{source.Summary}\n{(run.IsQuiet ? "" : report.Describe(isPlan: false))}{undo}"
+                    + $"{source.Summary}\n{report.Describe(isPlan: false, run.IsQuiet)}{undo}"
         );
         return true;
     }
@@ -147,7 +147,7 @@ internal sealed class ProgramRestore(
             );
             string bundle = scratch.PathOf("bundle");
             TreeTotals totals = await TreeFiles.WriteBundleAsync(items, bundle, cancellationToken);
-            directory.Skipped.ForEach(path => run.Inform($"skipped {path}, which is not a file, directory or link"));
+            directory.Skipped.ForEach(path => run.Warn($"skipped {path}, which is not a file, directory or link"));
             return new Source(bundle, TreeFiles.Describe(totals), Database: null, totals);
         }
         catch (Exception failed) when (ScratchSpaceFailure.IsFull(failed))
@@ -261,7 +261,7 @@ internal sealed class ProgramRestore(
 
         // Corruption is a reason to restore, so it must not block the restore.
         void Warn(string corrupt) =>
-            run.Inform(
+            run.Warn(
                 $"the database '{corrupt}' is corrupt; the safety copy contains it, but graft restore rejects it"
             );
     }

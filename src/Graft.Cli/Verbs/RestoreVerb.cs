@@ -97,7 +97,7 @@ internal static class RestoreVerb
             if (!isArchive)
             {
                 await using WaitNotice notice = WaitNotice.Begin(run, $"checking {given}");
-                source = Read(given, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out usesLocalTime, run.Inform);
+                source = Read(given, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out usesLocalTime, run.Warn);
             }
 
             (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = ([], 0, false, 0);
@@ -166,7 +166,7 @@ internal static class RestoreVerb
             if (enforcesKeys && source.BrokenKeys.Count > 0)
             {
                 string broken = string.Join("\n  ", source.BrokenKeys);
-                run.Inform($"{given} has foreign key violations, which will be restored unchanged:\n  {broken}");
+                run.Warn($"{given} has foreign key violations, which will be restored unchanged:\n  {broken}");
             }
 
             RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, source.Bytes, null, cancellation);
@@ -213,7 +213,7 @@ internal static class RestoreVerb
                 run.IsJson
                     ? Json("Restored", given, source, isUnreadable ? null : tables, safety, report, null, at, warning)
                     : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
-                        + (run.IsQuiet ? "" : report.Describe(isPlan: false))
+                        + report.Describe(isPlan: false, run.IsQuiet)
                         + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
             );
             return 0;
@@ -241,7 +241,7 @@ internal static class RestoreVerb
             // The next attempt reports the error.
         }
 
-        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _, run.Inform).Path;
+        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _, run.Warn).Path;
     }
 
     private static string Unpack(string path, ScratchDirectory scratch)

@@ -129,7 +129,7 @@ internal static class UserVerb
                 )
             )
             {
-                run.Inform($"skipped: {omitted}");
+                run.Warn($"skipped: {omitted}");
             }
 
             return 0;

@@ -304,6 +304,7 @@ public sealed class CompleteRestoreTests : IDisposable
             .NewTerminal()
             .ExpectAsync(0, [.. restore, "--before", $"{last.Next.Value}"]);
 
+        Assert.Contains("restored an older point than requested", newest.Talk, StringComparison.Ordinal);
         Assert.Contains("tokens revoked since then", newest.Talk, StringComparison.Ordinal);
         Assert.Contains("tokens revoked since then", earlier.Talk, StringComparison.Ordinal);
     }
