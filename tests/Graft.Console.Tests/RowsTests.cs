@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Graft.Testing;
 using Graft.TestServer;
 using Microsoft.Playwright;
 
@@ -118,6 +119,37 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Assertions.Expect(dialog).ToContainTextAsync("Nothing was deleted");
         await Assertions.Expect(dialog).ToContainTextAsync("The referencing rows couldn't be checked");
         await Assertions.Expect(dialog).ToContainTextAsync("too busy");
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO bill VALUES (102, 11, x'00ff')", 5)]
+    [InlineData("UPDATE bill SET cents = cents - 1", 4)]
+    [InlineData(
+        "CREATE TABLE pet (guest REFERENCES guest ON DELETE CASCADE, fingerprint); "
+            + "INSERT INTO pet VALUES (1, 'Zoë'), (1, 0.1), (1, NULL)",
+        7
+    )]
+    public async Task A_write_between_the_check_and_the_deletion_stops_the_deletion(string sql, int rows)
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using BrowserSession visit = await OpenAsync("guest");
+        await Cell(visit, "Ann Lindquist").ClickAsync();
+        await visit.Button("Delete row").ClickAsync();
+        var held = new TaskCompletionSource<IRoute>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await visit.Page.RouteAsync(
+            "**/db/execute?*",
+            route => held.TrySetResult(route) ? Task.CompletedTask : route.ContinueAsync()
+        );
+
+        await visit.Button("Delete 4 rows").ClickAsync();
+        IRoute deletion = await held.Task.WaitAsync(HangLimit.Duration, cancellation);
+        var write = new SqlRequest([new SqlStatement(sql)]);
+        await _server!.Server.Database.ExecuteAsync(write, cancellation: cancellation);
+        await deletion.ContinueAsync();
+
+        await Assertions.Expect(visit.Page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The row wasn't deleted");
+        await visit.Button($"Delete {rows} rows").ClickAsync();
+        await Assertions.Expect(visit.Button("Undo")).ToBeVisibleAsync();
     }
 
     [Fact]

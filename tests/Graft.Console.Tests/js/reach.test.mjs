@@ -131,3 +131,10 @@ test('Undo is not offered when there are too many dependent rows', async () => {
   assert.match(sentencesOf(reach).at(0), /^At least 2 rows will be deleted/);
   assert.match(sentencesOf(reach).at(-1), /Download a backup first/);
 });
+
+test('Undo is not offered when the query for detached rows reaches its limit', async () => {
+  const tables = withTargets([shop, friend]);
+  const rows = Array.from({ length: 1001 }, (_, id) => [id, 1]);
+
+  assert.equal(undoOf(await reachOf(tables[0], one, tables, given({ friend: rows }))), null);
+});

@@ -52,7 +52,9 @@ export function failure(text) {
  * @param {import('./page.js').Loaded<any>} loaded
  * @returns {Child} Null if there is data and no error.
  */
-export function pending({ data, error, isBusy, at, reload }) {
+export function pending(loaded) {
+  const { data, error, isBusy, at, reload } = loaded;
+  loaded.isShown = true;
   return error
     ? notice(
         'error',

@@ -2,7 +2,8 @@
 // The page lifecycle: a page opens at a route, renders on changes, and cleans up when the user navigates away.
 
 import { isCancelled } from './api.js';
-import { render } from './dom.js';
+import { pending } from './blocks.js';
+import { h, render } from './dom.js';
 import { watch } from './live.js';
 
 /**
@@ -22,6 +23,7 @@ import { watch } from './live.js';
  * @property {Error | null} error
  * @property {boolean} isBusy
  * @property {number} at When `data` arrived.
+ * @property {boolean} [isShown] Whether the current render has passed this to `pending`.
  * @property {() => Promise<void>} reload
  */
 
@@ -31,6 +33,8 @@ export class Context {
   #leaving = new AbortController();
   /** @type {() => void} */
   #draw;
+  /** @type {Loaded<any>[]} */
+  #loads = [];
 
   /** @param {Place} place @param {() => void} draw */
   constructor(place, draw) {
@@ -126,8 +130,26 @@ export class Context {
         }
       },
     };
+    this.#loads.push(loaded);
     loaded.reload();
     return loaded;
+  }
+
+  /**
+   * Renders a view below the errors that it doesn't show itself, so that a failed request never looks like empty data.
+   * @param {View} view
+   * @returns {Child}
+   */
+  withErrors(view) {
+    this.#loads.forEach(each => (each.isShown = false));
+    const content = view.render();
+    const failed = this.#loads.filter(each => each.error);
+    const errors = [...new Set(failed.map(each => each.error?.message))].map(message => {
+      const same = failed.filter(each => each.error?.message === message);
+      const reload = async () => same.forEach(each => each.reload());
+      return !same.some(each => each.isShown) && h('div', { key: `error ${message}` }, pending({ ...same[0], reload }));
+    });
+    return [errors, content];
   }
 
   /** Cancels the page's requests and timers, and runs the cleanup callbacks. */
@@ -144,13 +166,14 @@ export class Context {
 export function open(host, create, place) {
   /** @type {View | undefined} */
   let view;
-  const page = new Context(place, () => view && render(host, view.render()));
+  /** @type {Context} */
+  const page = new Context(place, () => view && render(host, page.withErrors(view)));
   view = create(page);
   if (view.isLive) {
     page.onLeave(watch(() => page.refresh()));
   }
 
-  render(host, view.render());
+  render(host, page.withErrors(view));
   return {
     move(next) {
       page.place = next;

@@ -1,6 +1,7 @@
 // @ts-check
 // The command palette (Ctrl+K): finds pages, tables, nodes and actions by name. `?` lists the keyboard shortcuts.
 
+import { sentence } from '../core/api.js';
 import { copy } from '../core/dialog.js';
 import { h, render } from '../core/dom.js';
 import { nodeName } from '../core/format.js';
@@ -66,6 +67,7 @@ export function openPalette(text = '') {
   const dialog = document.createElement('dialog');
   let all = choices();
   let chosen = 0;
+  let failure = '';
   dialog.className = 'palette';
   dialog.setAttribute('aria-label', text === '?' ? 'Keyboard shortcuts' : 'Search pages and actions');
   document.body.append(dialog);
@@ -131,7 +133,9 @@ export function openPalette(text = '') {
                 ),
               ),
             ),
-            found.length === 0 && h('p.quiet', 'No results found.'),
+            failure
+              ? h('p.error-text', { role: 'alert' }, failure)
+              : found.length === 0 && h('p.quiet', 'No results found.'),
           ],
     );
   };
@@ -146,7 +150,10 @@ export function openPalette(text = '') {
           all = choices(tables);
           draw();
         },
-        () => {}, // If the request fails, the palette works without tables.
+        error => {
+          failure = `Failed to load the tables. ${sentence(error)}`;
+          draw();
+        },
       );
   }
 

@@ -104,7 +104,7 @@ export default function backups(page) {
               'dl.facts',
               !isApplication && [h('dt', 'Estimated size'), h('dd', size(bytes))],
               h('dt', 'Last backup'),
-              h('dd', all.data === null ? '…' : last() ? when(last()) : 'none recorded', notHeard()),
+              h('dd', last() ? when(last()) : all.data ? 'none recorded' : all.error ? 'unknown' : '…', notHeard()),
             ),
             h(
               'fieldset.choice',

@@ -144,7 +144,9 @@ export default function node(page) {
                   'Snapshot',
                   snapshot.data?.bytes > 0
                     ? `${size(snapshot.data.bytes)}, plus ${size(snapshot.data.bytes_behind)} of newer log entries`
-                    : 'none yet',
+                    : snapshot.data
+                      ? 'none yet'
+                      : 'unknown',
                 ],
               ]),
               canChange &&

@@ -44,7 +44,8 @@ export default function overview(page) {
   const timeline = page.load(signal => get('/api/v1/timeline', { signal, query: { count: 500 } }));
   const history = page.load(signal => get('/api/v1/metrics/history', { signal }));
   page.onLeave(onResync(timeline.reload));
-  const schema = page.load(signal => get('/api/v1/schema', { signal }));
+  // The schema only decides whether to show the first steps, and not every user or node can read it.
+  const schema = page.load(signal => get('/api/v1/schema', { signal }).catch(() => null));
   const archive = watchArchive(page);
   let reign = '';
 

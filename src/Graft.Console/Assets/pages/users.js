@@ -2,8 +2,8 @@
 // The users page: users, their permissions, and tokens for applications.
 
 import '../sql/style.js';
-import { del, get, post } from '../core/api.js';
-import { command, heading, notice, panel, pending, table } from '../core/blocks.js';
+import { del, get, post, sentence } from '../core/api.js';
+import { command, failure, heading, notice, panel, pending, table } from '../core/blocks.js';
 import { ask, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { moment, plural } from '../core/format.js';
@@ -194,6 +194,7 @@ function editUser(user, others) {
   const form = { name: user?.name ?? '', password: '', permissions: new Set(user?.permissions ?? ['read']) };
   /** @type {string[]} */
   let tables = [];
+  let tablesError = '';
   let isAsked = false;
   const set = (/** @type {string} */ permission, /** @type {boolean} */ isGranted) =>
     isGranted ? form.permissions.add(permission) : form.permissions.delete(permission);
@@ -214,7 +215,10 @@ function editUser(user, others) {
             tables = found.filter(each => each.type === 'table' || each.type === 'view').map(each => each.name);
             update();
           },
-          () => {},
+          error => {
+            tablesError = `Failed to load the tables. ${sentence(error)}`;
+            update();
+          },
         );
       }
 
@@ -275,6 +279,7 @@ function editUser(user, others) {
           Object.entries(general).map(([permission, title]) =>
             box(permission, title, isAdmin && permission !== 'admin'),
           ),
+          tablesError && !isAdmin && notice('error', failure(tablesError)),
           tables.length > 0 &&
             !isAdmin &&
             h(

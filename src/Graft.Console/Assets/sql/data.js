@@ -189,8 +189,9 @@ export const knownTables = () => known;
 
 /** @param {AbortSignal} [signal] @param {boolean} [withSizes] @returns {Promise<Table[]>} */
 export async function fetchTables(signal, withSizes = false) {
-  const { tables } = await get('/api/v1/schema', { signal, query: { sizes: withSizes }, timeout: 30_000 });
-  known = withTargets(tables);
+  const query = { sizes: withSizes };
+  const { tables, missing } = await get('/api/v1/schema', { signal, query, timeout: 30_000 });
+  known = withTargets(tables).map(table => ({ ...table, missing }));
   return known;
 }
 

@@ -13,7 +13,7 @@ import { byKey, insertRow, keyOf, rowOf, selectWhere, updateRow } from './rows.j
  * @typedef {import('./values.js').Value} Value
  * @typedef {Map<string, Value>} Row
  * @typedef {{ table: Table, row: Row }} Found
- * @typedef {(change: Change, rowsMax: number) => Promise<{ rows: Value[][], hasMore: boolean }>} Read
+ * @typedef {(change: Change, rowsMax: number, table: Table) => Promise<{ rows: Value[][], hasMore: boolean }>} Read
  * @typedef {object} Reach
  * @property {Found[]} deleted The row itself and the rows deleted by cascade.
  * @property {(Found & { columns: Set<string> })[]} detached Rows that remain but lose the reference in these columns.
@@ -56,8 +56,9 @@ export async function reachOf(table, seen, tables, read) {
         ...group.where,
         ')',
       ];
-      const found = await read(selectWhere(other, where, rowsMax + 1), rowsMax + 1);
-      isWhole &&= !found.hasMore && keyOf(other) !== null && key.on_delete !== 'SET DEFAULT';
+      const found = await read(selectWhere(other, where, rowsMax + 1), rowsMax + 1, other);
+      isWhole &&= !found.hasMore && found.rows.length <= rowsMax;
+      isWhole &&= keyOf(other) !== null && key.on_delete !== 'SET DEFAULT';
       let hasNew = false;
       for (const row of found.rows.map(values => rowOf(other, values))) {
         const id = idOf(other, row);

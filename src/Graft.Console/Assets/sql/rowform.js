@@ -11,6 +11,7 @@ import { deleteRow, differences, findRow, insertRow, rowOf, shownColumns, update
 import { readChange, writeChange, writeChanges } from './data.js';
 import { coloured } from './editor.js';
 import { cellText } from './formats.js';
+import { Guard } from './guard.js';
 import { countsOf, reachOf, sentencesOf, undoOf } from './reach.js';
 import { blobOf, bytesOf, guessKind, isNeverEmpty, isSame, kindOf, parse, textOf, whyOddText } from './values.js';
 
@@ -220,9 +221,10 @@ const isNumbered = (table, column) =>
  * a row that this check misses is deleted without a warning, and can't be restored.
  * @param {Table} table
  * @param {Row} seen
+ * @param {Guard} [guard] Records what was read.
  * @returns {Promise<import('./reach.js').Reach>}
  */
-async function findAffectedRows(table, seen) {
+async function findAffectedRows(table, seen, guard = new Guard()) {
   try {
     const { tables, missing } = await fetchCurrentSchema();
     const needed = missing?.find(part => /^(table columns|foreign keys)/.test(part));
@@ -230,8 +232,9 @@ async function findAffectedRows(table, seen) {
       throw new Error(`The node couldn't read the ${needed}.`);
     }
 
-    return await reachOf(table, seen, withTargets(tables), (change, rowsMax) =>
-      readChange(change, { rowsMax, level: 'linearizable', seconds: 5 }),
+    guard.watchForeignKeys(tables);
+    return await reachOf(table, seen, withTargets(tables), (query, rowsMax, other) =>
+      guard.read(other, query, rowsMax, each => readChange(each, { rowsMax, level: 'linearizable', seconds: 5 })),
     );
   } catch (error) {
     return { deleted: [{ table, row: seen }], detached: [], preventing: [], isWhole: false, failure: sentence(error) };
@@ -268,23 +271,26 @@ export async function removeRow(table, seen) {
           ? h('p.quiet', 'Checking for referencing rows…')
           : sentencesOf(found).map(text => notice('warning', h('p', text))),
         found?.failure && h('p.quiet', found.failure),
-        statement(deleteRow(table, seen), whyAsSeen),
+        statement(deleteRow(table, seen), `${whyAsSeen} The referencing rows are checked in the same transaction.`),
       ];
     },
     act: async signal => {
       const before = found;
-      found = await findAffectedRows(table, seen);
+      const guard = new Guard();
+      found = await findAffectedRows(table, seen, guard);
       if (before && sentencesOf(before).join() !== sentencesOf(found).join()) {
         throw new Error('Nothing was deleted, because a second check had a different result. Review it and try again.');
       }
 
-      const result = await writeChange(deleteRow(table, seen), signal);
+      const result = await writeChange(guard.protect(deleteRow(table, seen)), signal);
       if (result.changed === 0) {
         const names = differences(seen, await rowNow(table, seen));
+        found = await findAffectedRows(table, seen);
         throw new Error(
           names.length > 0
             ? `The row wasn't deleted, because it was modified after you loaded it (${names.join(', ')}).`
-            : "The row wasn't deleted. A trigger on this table may have prevented the deletion.",
+            : "The row wasn't deleted, because the referencing rows have just changed, or a trigger prevented it. " +
+                'Review the deletion and try again.',
         );
       }
 

@@ -16,7 +16,7 @@ import { isSame, literalOf } from './values.js';
  * @typedef {{name: string, type: 'table' | 'view' | 'virtual' | 'shadow', sql: string, without_rowid: boolean,
  *   strict: boolean, columns: Column[], foreign_keys: ForeignKey[], indexes: Index[],
  *   triggers: {name: string, sql: string}[], rows?: number | null, rows_exact?: boolean,
- *   bytes?: number | null}} Table As returned by `/api/v1/schema`.
+ *   bytes?: number | null, missing?: string[]}} Table As returned by `/api/v1/schema`.
  * @typedef {{sql: string, parameters: Value[], text: string}} Change `text` has the values inlined, for display.
  * @typedef {{column: string, is: string, value: Value}} Filter `is` is one of `filters`
  * @typedef {{filters?: Filter[], search?: string}} Asked `search` matches any column.

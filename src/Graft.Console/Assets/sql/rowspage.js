@@ -14,7 +14,7 @@ import { Grid } from './grid.js';
 import { whyNotWrite } from './rights.js';
 import { addRow, changeRow, removeRow, undoChanges } from './rowform.js';
 import { countRows, keyOf, rowOf, selectRows, shownColumns, whyNotEditable } from './rows.js';
-import { noTable, tableHead } from './structure.js';
+import { missingParts, noTable, tableHead } from './structure.js';
 
 /**
  * @typedef {import('./rows.js').Table} Table
@@ -65,8 +65,12 @@ class RowsPage {
     // Counting can be slow, so a separate request is used that doesn't delay the rows.
     this.counted = page.load(async signal => {
       const table = await whenKnown();
-      const { sql, parameters } = countRows(/** @type {Table} */ (table), this.choice);
-      return table ? ((await read([sql, ...parameters], { signal, seconds: 10 })).rows[0]?.[0] ?? null) : null;
+      if (!table) {
+        return null;
+      }
+
+      const { sql, parameters } = countRows(table, this.choice);
+      return (await read([sql, ...parameters], { signal, seconds: 10 })).rows[0]?.[0] ?? null;
     });
   }
 
@@ -118,6 +122,7 @@ class RowsPage {
       ),
       pending(this.tables),
       table && [
+        missingParts(table),
         why && h('p.quiet', why),
         done && this.#last(done),
         h(

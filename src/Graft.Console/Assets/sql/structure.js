@@ -54,6 +54,7 @@ export default function structure(page, name) {
       return [
         tableHead(name, 'structure'),
         pending(tables),
+        table && missingParts(table),
         tables.data && (table ? parts(table, tables.data) : noTable(name)),
       ];
     },
@@ -161,4 +162,15 @@ const onDelete = key =>
 function reference(key, column) {
   const at = key?.to[key.columns.indexOf(column)];
   return key ? h('a', { href: to('schema', key.table, 'structure') }, `${key.table}${at ? `.${at}` : ''}`) : '–';
+}
+
+/**
+ * Reports the parts of a table's schema that the node couldn't read, which would otherwise look empty.
+ * @param {import('./rows.js').Table} table
+ */
+export function missingParts({ missing = [], columns }) {
+  // The columns of tables, views and virtual tables are read separately, so only one kind may be affected.
+  return missing
+    .filter(part => columns.length === 0 || !/^[a-z ]+ columns/.test(part))
+    .map(part => notice('error', h('p', { role: 'alert' }, `The node couldn't read the ${part}.`)));
 }
