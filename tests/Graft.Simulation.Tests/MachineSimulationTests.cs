@@ -37,6 +37,10 @@ public sealed class MachineSimulationTests
     }
 
     [Fact]
+    public void A_machine_that_fails_to_save_is_found() =>
+        AssertFound(new Counter { Saves = static _ => throw new InvalidOperationException("Unsaved.") }, "Unsaved.");
+
+    [Fact]
     public void A_machine_that_throws_is_found() =>
         AssertFound(
             new Counter

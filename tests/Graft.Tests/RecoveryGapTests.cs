@@ -81,6 +81,26 @@ public sealed class RecoveryGapTests
             Assert.Equal("2:after", await MemoryCluster.WriteAsync(recovered, "after"));
         });
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(int.MaxValue, false)]
+    public void A_recovery_omits_the_gap_only_if_captures_keep_failing(int failures, bool hasGap) =>
+        MemoryCluster.Play(async world =>
+        {
+            (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
+            world.Around = (_, machine) =>
+            {
+                machine.OnCapture = () => ArgumentOutOfRangeException.ThrowIfGreaterThan(failures--, 0);
+                return machine;
+            };
+
+            GraftGroup group = (await world.StartAsync(survivor)).Group();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+
+            WriteResult written = await group.WriteAsync("after"u8.ToArray(), default, CancellationToken.None);
+            Assert.Equal(hasGap, written.Index > lost);
+        });
+
     [Fact]
     public void A_node_that_takes_no_snapshots_is_recovered_without_a_gap() =>
         MemoryCluster.Play(async world =>

@@ -325,7 +325,7 @@ public sealed class SessionTableTests
 
         public void Captured(CapturedState captured) => Done.TrySetResult(captured);
 
-        public void CaptureRefused(NotSupportedException refusal) => Done.TrySetException(refusal);
+        public void CaptureFailed(Exception failure) => Done.TrySetException(failure);
 
         public void Opened(StatePosition position) { }
 

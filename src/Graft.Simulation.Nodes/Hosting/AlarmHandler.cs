@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 
 namespace Graft.Simulation.Nodes;
 
@@ -21,6 +22,18 @@ internal sealed class AlarmHandler(
     // The names of the nodes that have ever halted at an entry because the process died during every attempt to apply
     // that entry.
     private readonly SortedSet<string> _held = new(StringComparer.Ordinal);
+
+    /// <summary>Fails the run if a state in memory can't be saved, which no injected fault explains.</summary>
+    internal void OnSnapshotFailed(SimulatedNode node, Exception failure)
+    {
+        if (
+            node is { Running: not null, Tested: null, Stored: null, Disk.HasDied: false }
+            && failure is not (SnapshotException or DiskException or IOException or OperationCanceledException)
+        )
+        {
+            loop.Fail($"the state machine failed to save a snapshot ({node.Name}: {failure.Message})");
+        }
+    }
 
     internal void OnAlarm(SimulatedNode node, GroupAlarm alarm)
     {

@@ -7,6 +7,9 @@ namespace Graft.Simulation.Nodes;
 /// <param name="trace">Receives each formatted line, or null if tracing is off.</param>
 internal sealed class MarkLogger(Action<string> count, Action<string>? trace) : ILogger
 {
+    /// <summary>Receives the exception of each failed snapshot.</summary>
+    internal Action<Exception>? OnSnapshotFailed { get; init; }
+
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
@@ -22,5 +25,9 @@ internal sealed class MarkLogger(Action<string> count, Action<string>? trace) : 
     {
         count(eventId.Name ?? "");
         trace?.Invoke(formatter(state, exception));
+        if (eventId.Name == "SnapshotFailed" && exception is not null)
+        {
+            OnSnapshotFailed?.Invoke(exception);
+        }
     }
 }

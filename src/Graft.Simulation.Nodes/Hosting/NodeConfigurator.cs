@@ -35,7 +35,10 @@ internal sealed class NodeConfigurator(
             ReceivedBytesMax = options.ReceivedBytesMax,
             JoinAs = node.Kind,
             JoinTimeout = node.Kind == MemberKind.Witness ? JoinTime : options.JoinTimeout,
-            Logger = new MarkLogger(log.Mark, log.IsTracing ? line => log.Trace(process.Name, line) : null),
+            Logger = new MarkLogger(log.Mark, log.IsTracing ? line => log.Trace(process.Name, line) : null)
+            {
+                OnSnapshotFailed = failure => alarms.OnSnapshotFailed(node, failure),
+            },
             OnAlarm = alarm => alarms.OnAlarm(node, alarm),
         };
         node.Join.ForEach(nodeOptions.Join.Add);

@@ -493,9 +493,15 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         {
             image = request.IsWithoutMachine ? EmptyImage.Instance : await _machine.CaptureAsync();
         }
-        catch (NotSupportedException exception)
+        catch (Exception failure) when (failure is not InvariantViolationException)
         {
-            _host.CaptureRefused(exception);
+            // A capture doesn't change the state, so applying continues unless the state machine itself is broken.
+            if (_machine is IRepairableStateMachine { IsDamaged: true } or IExternalMachine { IsBroken: true })
+            {
+                throw;
+            }
+
+            _host.CaptureFailed(failure);
             return;
         }
 

@@ -32,8 +32,8 @@ internal interface IApplierHost
 
     void Captured(CapturedState captured);
 
-    /// <summary>Called when the state machine does not support snapshots.</summary>
-    void CaptureRefused(NotSupportedException refusal);
+    /// <summary>Called when the state machine fails to capture its state, or does not support snapshots.</summary>
+    void CaptureFailed(Exception failure);
 
     /// <summary>Called when the on-disk state has been opened.</summary>
     void Opened(StatePosition position);

@@ -91,7 +91,7 @@ internal sealed class ReplayHost(Action<LogIndex>? onIneffective) : IApplierHost
 
     void IApplierHost.Captured(CapturedState captured) => captured.Image.Dispose();
 
-    void IApplierHost.CaptureRefused(NotSupportedException refusal) => _pending.TrySetException(refusal);
+    void IApplierHost.CaptureFailed(Exception failure) => _pending.TrySetException(failure);
 
     void IApplierHost.ReportNotice(string text)
     {

@@ -15,6 +15,7 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
         IDigest,
         IMachineStart,
         IMachineStop,
+        IExternalMachine,
         IAsyncDisposable
 {
     internal const int Protocol = 1;
@@ -25,6 +26,8 @@ internal sealed class LongLivedMachine(IProgramHost host, ExternalEnvelope? enve
 
     private IProgram? _program;
     private ExternalProgramException? _broken;
+
+    public bool IsBroken => _broken is not null;
 
     // Outstanding responses to abandoned queries. They must be drained before the next request.
     private int _outstandingResponses;

@@ -69,8 +69,7 @@ internal sealed partial class GroupActor : IApplierHost
     void IApplierHost.Captured(CapturedState captured) =>
         _inbox.Post(now => _snapshots.Save(captured, now), captured.Image.Dispose);
 
-    void IApplierHost.CaptureRefused(NotSupportedException refusal) =>
-        _inbox.Post(now => _snapshots.OnCaptureRefused(refusal, now));
+    void IApplierHost.CaptureFailed(Exception failure) => _inbox.Post(now => _snapshots.OnCaptureFailed(failure, now));
 
     void IApplierHost.AddressChanged(NodeId node, string address) =>
         _inbox.Post(_ => _members.OnAddress(node, address));

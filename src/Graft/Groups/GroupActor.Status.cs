@@ -12,6 +12,9 @@ internal sealed partial class GroupActor
     /// <summary>For how long the state machine has been behind the log, or busy with a single request.</summary>
     internal TimeSpan ApplyDelay => new(Math.Max(AgeOf(_view.Backlog).Ticks, AgeOf(_apply.Serving).Ticks));
 
+    /// <inheritdoc cref="SnapshotRetries.Failure"/>
+    internal string? SnapshotFailure => _snapshots.Retries.Failure;
+
     /// <summary>For how long the group's oldest log write has been waiting for the disk.</summary>
     internal TimeSpan LogDelay => AgeOf(_view.LogWrite);
 
@@ -94,6 +97,7 @@ internal sealed partial class GroupActor
             BytesBehindSnapshot = _apply.BytesSinceSnapshot,
             SnapshotBytes = _snapshots.NewestBytes,
             LastSnapshot = _snapshots.Newest,
+            SnapshotFailure = SnapshotFailure,
             IsSnapshotUnderWay = isAlive && _snapshots.IsInProgress,
             IsRestoring = isAlive && _apply.IsRestoring,
             AwaitsSnapshot = isAlive && _core.AwaitsSnapshot,

@@ -351,7 +351,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         }
 
         _apply.Submit(_poison.LastAppliable, isAwaited: _reads.Waiting > 0, now);
-        _snapshots.ConsiderGap(now);
+        _snapshots.BeginIfDue(now);
         _comparison.Consider(now);
         _quiescence.FollowCore(now);
         _leadership.Consider(now);

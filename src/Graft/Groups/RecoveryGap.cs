@@ -8,6 +8,12 @@ namespace Graft;
 /// </summary>
 internal sealed class RecoveryGap(GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply)
 {
+    /// <summary>
+    /// The number of failed captures after which the log continues without a gap. Only a command can correct a state
+    /// that can't be serialized, and commands need a leader.
+    /// </summary>
+    internal const int CaptureAttempts = 3;
+
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
 
     // The group's bootstrap entry, which is never written by a recovery.

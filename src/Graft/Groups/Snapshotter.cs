@@ -12,9 +12,6 @@ internal sealed class Snapshotter
     // How long a stopping group waits for a snapshot that is being written.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
 
-    // Without a pause, a disk that keeps corrupting data would cause snapshots to be rewritten endlessly.
-    private static readonly TimeSpan RetakePause = TimeSpan.FromMinutes(1);
-
     // An older snapshot that is being read can't be deleted, and each attempt verifies all snapshots.
     private static readonly TimeSpan PrunePause = TimeSpan.FromSeconds(10);
 
@@ -44,7 +41,6 @@ internal sealed class Snapshotter
     private volatile bool _isPruning;
     private long _olderBytes;
     private (EntryId Newest, Instant RepeatAt) _pruned;
-    private (EntryId? Last, Instant RetakeAt) _unreadable;
     private bool _hasBegunAfterSwitch;
 
     // The applied index at the last capture. Beyond the snapshot's last entry if parts were staged, which change
@@ -75,6 +71,7 @@ internal sealed class Snapshotter
             group
         );
         _gap = new RecoveryGap(services, settings, core, apply);
+        Retries = new SnapshotRetries(services, settings.Group);
         (NewestBytes, Newest) = (core.NewestSnapshot?.Bytes ?? 0, core.NewestSnapshot?.Last ?? EntryId.Zero);
     }
 
@@ -98,9 +95,12 @@ internal sealed class Snapshotter
     /// <summary>The snapshot expected from another node to replace a diverged or stuck state.</summary>
     internal Snapshot? Expected { get; private set; }
 
-    /// <summary>Returns the time at which the snapshot for a recovery gap is retried.</summary>
-    internal Instant NextDeadline(Instant now) =>
-        _core.AwaitsGap && !IsInProgress && now < _gap.RetryAt ? _gap.RetryAt : Instant.Never;
+    internal SnapshotRetries Retries { get; }
+
+    private Instant RetryAt => _core.AwaitsGap ? _gap.RetryAt : Retries.RetryAt;
+
+    /// <summary>Returns the time at which a failed snapshot is retried.</summary>
+    internal Instant NextDeadline(Instant now) => !IsInProgress && now < RetryAt ? RetryAt : Instant.Never;
 
     /// <summary>Takes a snapshot of the currently applied state.</summary>
     internal Task<EntryId> TakeAsync() =>
@@ -133,9 +133,9 @@ internal sealed class Snapshotter
     /// <summary>Takes a snapshot if enough has been applied since the last one to make compaction worthwhile.</summary>
     internal void Consider()
     {
-        if (_apply.IsStaging)
+        if (_apply.IsStaging || Retries.Failures > 0)
         {
-            // The parts can't be compacted until their final entry is applied.
+            // Parts can't be compacted until their final entry is applied, and a retry has its own schedule.
             return;
         }
 
@@ -155,8 +155,8 @@ internal sealed class Snapshotter
         ConsiderSwitch();
     }
 
-    // An idle group would otherwise keep its old state, and the copy in its log, forever. One attempt is enough: after
-    // a failure, the usual triggers apply.
+    // An idle group would otherwise keep its old state, and the copy in its log, forever. One attempt is enough,
+    // because a failed snapshot is retried.
     private void ConsiderSwitch()
     {
         if (!_hasBegunAfterSwitch && !IsInProgress && _applier.Executing is { KeepsReplacedState: true })
@@ -167,14 +167,19 @@ internal sealed class Snapshotter
     }
 
     /// <summary>
-    /// Takes the snapshot that ends the index gap after a recovery (<see cref="RecoveryGap"/>), once that is possible.
+    /// Takes the snapshot that ends the index gap after a recovery (<see cref="RecoveryGap"/>), or retries a failed
+    /// snapshot, if either is due.
     /// </summary>
-    internal void ConsiderGap(Instant now)
+    internal void BeginIfDue(Instant now)
     {
         if (!IsInProgress && _log.Failure is null && _gap.IsDue(now))
         {
             IsInProgress = true;
             _applier.CaptureForGap(_core.Log.Last.Index);
+        }
+        else if (now >= Retries.RetryAt && !_core.AwaitsGap && !_apply.IsStaging)
+        {
+            Begin();
         }
     }
 
@@ -213,7 +218,7 @@ internal sealed class Snapshotter
     internal void Retake(EntryId last, string cause, Instant now)
     {
         // The follower repeats its request, so a report that can't be handled now needn't be remembered.
-        if (last != Newest || IsInProgress || now < _unreadable.RetakeAt)
+        if (last != Newest || IsInProgress || now < Retries.RetakeAt)
         {
             return;
         }
@@ -221,7 +226,7 @@ internal sealed class Snapshotter
         Begin();
         if (IsInProgress)
         {
-            _unreadable = (last, now + RetakePause);
+            Retries.OnUnreadable(last, now);
             ReportNotice($"Snapshot {last} can't be read, so this node is replacing it. {cause}");
         }
     }
@@ -256,17 +261,27 @@ internal sealed class Snapshotter
         };
     }
 
-    /// <summary>Handles a state machine that does not support snapshots.</summary>
-    internal void OnCaptureRefused(NotSupportedException refusal, Instant now)
+    /// <summary>Handles a state machine that failed to capture its state, or does not support snapshots.</summary>
+    internal void OnCaptureFailed(Exception failure, Instant now)
     {
-        // The log must then be kept in full. Try again after the same amount of log has accumulated.
-        _apply.ResetSnapshotBytes();
-        if (_core.AwaitsGap)
+        bool isOptOut = SnapshotRetries.IsOptOut(failure, hasSnapshot: Newest != EntryId.Zero);
+        if (isOptOut)
         {
-            _gap.ContinueWithout(refusal.Message, now);
+            // The log must then be kept in full. Try again after the same amount of log has accumulated.
+            _apply.ResetSnapshotBytes();
+            Retries.Reset();
+        }
+        else
+        {
+            Retries.OnFailed(failure, now);
         }
 
-        End(EntryId.Zero, refusal);
+        if (_core.AwaitsGap && (isOptOut || Retries.Failures >= RecoveryGap.CaptureAttempts))
+        {
+            _gap.ContinueWithout(failure.Message, now);
+        }
+
+        End(EntryId.Zero, failure);
     }
 
     /// <summary>Writes a captured state as a snapshot.</summary>
@@ -289,7 +304,7 @@ internal sealed class Snapshotter
         bool isStaging = captured.Position.BeforeParts is not null;
 
         // A caller such as a backup is about to read the file, which may have been damaged since it was written.
-        bool isRewritten = last == _unreadable.Last || (_waiters.Count > 0 && !isStaging);
+        bool isRewritten = last == Retries.Unreadable || ((_waiters.Count > 0 || Retries.Failures > 0) && !isStaging);
         bool isCovered = last == _core.Log.Base || (isStaging && last == Newest);
         if (last == EntryId.Zero || !_core.Log.Contains(last) || (isCovered && !isRewritten))
         {
@@ -374,9 +389,12 @@ internal sealed class Snapshotter
         }
         catch (Exception failure) when (failure is not InvariantViolationException)
         {
-            // The disk is full or the state machine failed to serialize itself. Keep the log, and retry at the next
-            // trigger.
-            _inbox.Post(_ => End(snapshot.Last, failure));
+            // The disk is full or the state machine failed to serialize itself.
+            _inbox.Post(now =>
+            {
+                Retries.OnFailed(failure, now);
+                End(snapshot.Last, failure);
+            });
         }
         finally
         {
@@ -457,7 +475,7 @@ internal sealed class Snapshotter
             (NewestBytes, Newest) = (snapshot.Bytes, snapshot.Last);
         }
 
-        _unreadable.Last = null;
+        Retries.OnWritten();
         _meters.Node.SnapshotsTaken.Count(_meters.Tag);
         _services.Events?.SnapshotTaken(_settings.Group, snapshot);
         if (!isFetched)
@@ -488,7 +506,7 @@ internal sealed class Snapshotter
         if (failure is not null)
         {
             RefuseAll(failure);
-            if (_unreadable.Last == Newest)
+            if (Retries.Unreadable == Newest)
             {
                 ReportNotice($"Failed to replace snapshot {Newest}, which another node needs. {failure.Message}");
             }
@@ -501,6 +519,7 @@ internal sealed class Snapshotter
             return;
         }
 
+        Retries.Reset();
         LogIndex covered = LogIndex.Max(last.Index, _capturedAt);
         _waiters.RemoveAll(waiter => waiter.Applied <= covered && waiter.Done.TrySetResult(last));
 

@@ -21,6 +21,7 @@ internal sealed class HealthReport
         SharedSettingRules.Rules,
         MachineRules.Rules,
         FileRules.Rules,
+        SnapshotRules.Rules,
         ArchiveRules.Rules,
         ArchiveHistoryRules.Rules,
         ArchiveEncryptionRules.Rules,

@@ -560,8 +560,7 @@ public sealed partial class GraftGroup
     /// <exception cref="ApplyHaltedException">The state machine has halted.</exception>
     /// <exception cref="NotSupportedException">The state machine does not support snapshots.</exception>
     /// <exception cref="Storage.SnapshotException">
-    /// There is not enough disk space. Other exceptions from the disk or from <see cref="IStateImage.WriteAsync"/> are
-    /// also propagated.
+    /// There is not enough disk space. Other exceptions from the disk or from the state machine are also propagated.
     /// </exception>
     /// <exception cref="RejectedException">The node has stopped, or its log has failed.</exception>
     public Task<EntryId> TakeSnapshotAsync() => _actor.TakeSnapshotAsync();

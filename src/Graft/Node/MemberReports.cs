@@ -153,10 +153,12 @@ internal sealed class MemberReports
     private NodeVitals WithGroups(NodeVitals vitals)
     {
         long delay = 0;
+        string? snapshotFailure = null;
         foreach (GroupActor group in _runtime.AllGroups())
         {
             GroupView view = group.View;
             delay = Math.Max(delay, group.ApplyDelay.Ticks);
+            snapshotFailure ??= group.SnapshotFailure is { } failure ? $"{group.Id}: {failure}" : null;
             bool isWorse = view.Halted is null ? vitals.Trouble.Length == 0 : !vitals.IsHalted;
             if (isWorse && (view.Halted?.Message ?? view.Divergence) is { } trouble)
             {
@@ -175,6 +177,7 @@ internal sealed class MemberReports
             }
         }
 
+        vitals = SnapshotRules.Failure.Set(vitals, snapshotFailure);
         return StateRules.ApplyDelayTicks.Set(vitals, delay);
 
         static string Either(string first, string? second) => first.Length > 0 ? first : second ?? "";

@@ -46,8 +46,10 @@ public interface IStateMachine
     /// is then written while commands continue to be applied.
     /// </summary>
     /// <exception cref="NotSupportedException">
-    /// The state machine cannot take snapshots, now or at all. The log is then kept in full and replayed at each start.
+    /// The state machine does not support snapshots. The log is then kept in full and replayed at each start.
     /// The method is called again after the same amount of log has been applied.
+    /// If System.Text.Json threw the exception, or a snapshot already exists, it is treated like any other exception:
+    /// this snapshot fails and is retried, and the node reports the failure and keeps applying commands.
     /// </exception>
     ValueTask<IStateImage> CaptureAsync();
 

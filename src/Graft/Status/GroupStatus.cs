@@ -128,6 +128,9 @@ public sealed record GroupStatus
     /// <summary>Gets whether this node is a witness, which has no state.</summary>
     public required bool IsWitness { get; init; }
 
+    /// <summary>Why the last snapshot failed, or null if no retry is pending.</summary>
+    internal string? SnapshotFailure { get; init; }
+
     /// <summary>Whether this node needs a snapshot from another node to catch up, and is therefore not ready.</summary>
     internal bool AwaitsSnapshot { get; init; }
 

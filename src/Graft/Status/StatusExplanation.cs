@@ -171,6 +171,11 @@ internal static class StatusExplanation
                 + "Check for other processes that use the disk, or use a faster disk.";
         }
 
+        if (status.SnapshotFailure is { } failure)
+        {
+            yield return $"The last snapshot failed, so the log grows until a retry succeeds. {failure}";
+        }
+
         if (status.AwaitsSnapshot)
         {
             yield return "This node is too far behind to catch up from the log, and is waiting for a snapshot. "

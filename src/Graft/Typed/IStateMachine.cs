@@ -40,6 +40,8 @@ public interface IStateMachine<TCommand, TResult>
     /// <param name="snapshot">The destination stream.</param>
     /// <exception cref="NotSupportedException">
     /// The state machine does not support snapshots. The log is then kept in full and replayed at each start.
+    /// If System.Text.Json threw the exception, or a snapshot already exists, it is treated like any other exception:
+    /// this snapshot fails and is retried, and the node reports the failure and keeps applying commands.
     /// </exception>
     void Save(Stream snapshot);
 

@@ -101,7 +101,7 @@ internal sealed class ApplierHarness : IApplierHost
 
     void IApplierHost.Captured(CapturedState captured) => Captured = captured;
 
-    void IApplierHost.CaptureRefused(NotSupportedException refusal) => throw refusal;
+    void IApplierHost.CaptureFailed(Exception failure) => throw failure;
 
     void IApplierHost.Opened(StatePosition position) => Position = position;
 

@@ -21,6 +21,12 @@ internal sealed class TestMachine : IStateMachine
     /// <summary>If set, capturing a snapshot waits for this task.</summary>
     internal Task? CaptureGate { get; set; }
 
+    /// <summary>Called when a snapshot is captured.</summary>
+    internal Action? OnCapture { get; set; }
+
+    /// <summary>Called when a captured snapshot is written.</summary>
+    internal Action? OnWrite { get; set; }
+
     public async ValueTask ApplyAsync(CommandBatch batch)
     {
         if (Gate is { } gate)
@@ -52,7 +58,8 @@ internal sealed class TestMachine : IStateMachine
             await gate;
         }
 
-        return new Image([.. Applied]);
+        OnCapture?.Invoke();
+        return new Image([.. Applied], OnWrite);
     }
 
     public async ValueTask RestoreAsync(Stream image)
@@ -65,10 +72,11 @@ internal sealed class TestMachine : IStateMachine
         }
     }
 
-    private sealed class Image(string[] lines) : IStateImage
+    private sealed class Image(string[] lines, Action? onWrite) : IStateImage
     {
         public ValueTask WriteAsync(Stream image, CancellationToken cancellation)
         {
+            onWrite?.Invoke();
             foreach (string line in lines)
             {
                 image.Write(Encoding.UTF8.GetBytes(line + "\n"));
