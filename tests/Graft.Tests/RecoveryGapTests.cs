@@ -82,23 +82,63 @@ public sealed class RecoveryGapTests
         });
 
     [Theory]
-    [InlineData(2, true)]
-    [InlineData(int.MaxValue, false)]
-    public void A_recovery_omits_the_gap_only_if_captures_keep_failing(int failures, bool hasGap) =>
+    [InlineData("capture capture", true)]
+    [InlineData("disk disk capture", true)]
+    [InlineData("write capture wrapped disk", true)]
+    [InlineData("capture capture capture", false)]
+    [InlineData("write write write", false)]
+    [InlineData("write full capture write", false)]
+    public void A_recovery_omits_the_gap_only_if_the_state_machine_keeps_failing(string failures, bool hasGap) =>
         MemoryCluster.Play(async world =>
         {
             (string survivor, ulong _, LogIndex lost, WriteId _) = await LoseAsync(world);
+            var pending = new Queue<string>(failures.Split(' '));
+            void Fail(bool isCapture)
+            {
+                if (pending.TryPeek(out string? next) && isCapture == (next == "capture"))
+                {
+                    var disk = new DiskException(DiskError.Failed, "write", "snapshot", "I/O error");
+                    throw pending.Dequeue() switch
+                    {
+                        "disk" => disk,
+                        "full" => new DiskException(DiskError.NoSpace, "write", "snapshot", "no space"),
+                        "wrapped" => new InvalidOperationException("Serialization failed.", disk),
+                        _ => new InvalidOperationException("NaN can't be serialized."),
+                    };
+                }
+            }
+
             world.Around = (_, machine) =>
             {
-                machine.OnCapture = () => ArgumentOutOfRangeException.ThrowIfGreaterThan(failures--, 0);
+                int captures = 0;
+                machine.OnCapture = () =>
+                {
+                    // The first capture is for InitialState, not for a snapshot.
+                    if (captures++ > 0)
+                    {
+                        machine.OnWrite = () => Fail(isCapture: false);
+                        Fail(isCapture: true);
+                    }
+                };
                 return machine;
             };
 
             GraftGroup group = (await world.StartAsync(survivor)).Group();
-            await world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
 
             WriteResult written = await group.WriteAsync("after"u8.ToArray(), default, CancellationToken.None);
             Assert.Equal(hasGap, written.Index > lost);
+            Assert.Empty(pending);
+
+            // If the state still recorded an omitted gap, new writes would be reported as lost.
+            await group.TakeSnapshotAsync();
+            await world.StopAsync(survivor);
+            GraftNode restarted = await world.StartAsync(survivor);
+            await MemoryCluster.ReadAsync(restarted);
+            Assert.Equal(
+                "kept0,kept1,kept2,after",
+                await MemoryCluster.ReadAsync(restarted, ReadConsistency.AtLeast(written.Index))
+            );
         });
 
     [Fact]

@@ -418,6 +418,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 _system.PlanSkip(skip.Entry);
                 break;
             case GapRequest gap:
+                _system.MarkSkipped(Applied.Index.Next);
+                _system.MarkSkipped(gap.End.Index);
                 Applied = gap.End;
                 await CommitAsync(Applied);
                 EndWatched();
@@ -505,14 +507,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
             return;
         }
 
-        LogIndex? gapEnd = null;
-        if (request.GapBehind is { } end)
-        {
-            gapEnd = IndexGap.EndAfter(LogIndex.Max(end, Applied.Index));
-            _system.MarkSkipped(Applied.Index.Next);
-            _system.MarkSkipped(gapEnd.Value);
-        }
-
-        _host.Captured(new CapturedState(Position, State.Encode(), image, gapEnd));
+        // Only the snapshot records the gap for now, because the log may continue without one if writing fails.
+        LogIndex? gapEnd = request.GapBehind is { } end ? IndexGap.EndAfter(LogIndex.Max(end, Applied.Index)) : null;
+        byte[] head = gapEnd is { } last ? State.EncodeWithGap(Applied.Index.Next, last) : State.Encode();
+        _host.Captured(new CapturedState(Position, head, image, gapEnd));
     }
 }

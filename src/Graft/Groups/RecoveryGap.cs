@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Storage;
 
 namespace Graft;
 
@@ -8,11 +9,9 @@ namespace Graft;
 /// </summary>
 internal sealed class RecoveryGap(GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply)
 {
-    /// <summary>
-    /// The number of failed captures after which the log continues without a gap. Only a command can correct a state
-    /// that can't be serialized, and commands need a leader.
-    /// </summary>
-    internal const int CaptureAttempts = 3;
+    // After this many failures of the state machine, the log continues without a gap. Only a command can correct a
+    // state that can't be serialized, and commands need a leader.
+    private const int MachineFailuresMax = 3;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
 
@@ -20,6 +19,7 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
     private static readonly LogIndex BootstrapIndex = new(1);
 
     private EntryId _end;
+    private int _machineFailures;
 
     /// <summary>The time at which a failed snapshot is retried.</summary>
     internal Instant RetryAt { get; private set; } = Instant.DistantPast;
@@ -114,7 +114,21 @@ internal sealed class RecoveryGap(GroupServices services, GroupSettings settings
         );
     }
 
-    internal void ContinueWithout(string reason, Instant now)
+    /// <summary>Handles an exception that the state machine threw while capturing or writing its state.</summary>
+    internal void OnMachineFailed(Exception failure, bool isOptOut, Instant now)
+    {
+        if (core.AwaitsGap && (isOptOut || (!IsStorageError(failure) && ++_machineFailures >= MachineFailuresMax)))
+        {
+            ContinueWithout(failure.Message, now);
+        }
+    }
+
+    // Storage can be repaired without a leader. Its errors pass through the state machine, which may wrap them.
+    private static bool IsStorageError(Exception failure) =>
+        failure is SnapshotException or DiskException or StorageFailedException or IOException
+        || (failure.InnerException is { } cause && IsStorageError(cause));
+
+    private void ContinueWithout(string reason, Instant now)
     {
         core.GoOnWithoutGap(now);
         ReportNotice(

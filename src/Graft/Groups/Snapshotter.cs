@@ -276,11 +276,7 @@ internal sealed class Snapshotter
             Retries.OnFailed(failure, now);
         }
 
-        if (_core.AwaitsGap && (isOptOut || Retries.Failures >= RecoveryGap.CaptureAttempts))
-        {
-            _gap.ContinueWithout(failure.Message, now);
-        }
-
+        _gap.OnMachineFailed(failure, isOptOut, now);
         End(EntryId.Zero, failure);
     }
 
@@ -348,6 +344,7 @@ internal sealed class Snapshotter
         TaskCompletionSource ended
     )
     {
+        bool isInMachine = false;
         try
         {
             using (captured.Image)
@@ -363,7 +360,9 @@ internal sealed class Snapshotter
                 writer.Write(captured.Head.Span);
                 using (var content = new SnapshotContentWriter(writer))
                 {
+                    isInMachine = true;
                     await captured.Image.WriteAsync(content, writing.Token);
+                    isInMachine = false;
                 }
 
                 // If the state image ignores cancellation, another process may have taken over the directory by now.
@@ -393,6 +392,11 @@ internal sealed class Snapshotter
             _inbox.Post(now =>
             {
                 Retries.OnFailed(failure, now);
+                if (isInMachine)
+                {
+                    _gap.OnMachineFailed(failure, isOptOut: false, now);
+                }
+
                 End(snapshot.Last, failure);
             });
         }

@@ -19,6 +19,9 @@ internal sealed class SkippedEntrySet
 
     internal void Add(LogIndex entry) => _entries.Add(entry);
 
+    /// <summary>Returns a copy that also contains the given entries.</summary>
+    internal SkippedEntrySet With(LogIndex first, LogIndex second) => new() { _entries = [.. _entries, first, second] };
+
     internal bool Contains(LogIndex entry) => _entries.Count > 0 && _entries.Contains(entry);
 
     /// <summary>Returns the last skipped entry at or below an index, or zero if there is none.</summary>

@@ -124,7 +124,12 @@ internal sealed class SystemState
         return clock.At(index, wallTicks, seed) with { Version = MachineVersion };
     }
 
-    internal byte[] Encode()
+    internal byte[] Encode() => Encode(Skips);
+
+    /// <summary>Encodes the state with the two marks of an <see cref="IndexGap"/>, without modifying it.</summary>
+    internal byte[] EncodeWithGap(LogIndex first, LogIndex end) => Encode(Skips.With(first, end));
+
+    private byte[] Encode(SkippedEntrySet skipped)
     {
         int addresses = Addresses.Size;
         long sessions = Sessions.Size;
@@ -134,9 +139,9 @@ internal sealed class SystemState
             BindsSessions ? Version
             : machineVersion > 0 ? VersionWithoutBinding
             : !Executions.IsEmpty ? VersionWithoutMachineVersion
-            : Skips.Entries.Count > 0 ? VersionWithoutExecutions
+            : skipped.Entries.Count > 0 ? VersionWithoutExecutions
             : VersionWithoutSkips;
-        int skips = version > VersionWithoutSkips ? Skips.Size : 0;
+        int skips = version > VersionWithoutSkips ? skipped.Size : 0;
         int executions = version > VersionWithoutExecutions ? ExecutionChain.IdsSize + Executions.Voids.Size : 0;
         int machine = version > VersionWithoutMachineVersion ? sizeof(int) : 0;
         byte[] bytes = new byte[HeaderSize + addresses + sessions + groups + skips + executions + machine];
@@ -150,7 +155,7 @@ internal sealed class SystemState
         Groups.Write(bytes.AsSpan(HeaderSize + addresses + (int)sessions));
         if (skips > 0)
         {
-            Skips.Write(bytes.AsSpan(^(skips + executions + machine)));
+            skipped.Write(bytes.AsSpan(^(skips + executions + machine)));
         }
 
         if (executions > 0)
