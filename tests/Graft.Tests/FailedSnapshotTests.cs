@@ -77,6 +77,23 @@ public sealed class FailedSnapshotTests
         });
 
     [Fact]
+    public void Retries_back_off_while_a_peer_polls_for_a_snapshot() =>
+        MemoryCluster.Play(async world =>
+        {
+            TestLog log = await StartAsync(world);
+            world.Machines["a"].OnCapture = SaveNaN;
+
+            for (int i = 0; i < 20; i++)
+            {
+                await world.Leader.Runtime.Find(GraftNode.DefaultGroup)!.RenewSnapshotAsync(LogIndex.Zero);
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(500));
+            }
+
+            // The attempts start after 0, 1, 3 and 7 seconds.
+            Assert.Equal(4, log.Count(SnapshotFailed));
+        });
+
+    [Fact]
     public void An_opt_out_stays_healthy() =>
         MemoryCluster.Play(async world =>
         {

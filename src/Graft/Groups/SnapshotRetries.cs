@@ -44,6 +44,9 @@ internal sealed partial class SnapshotRetries(GroupServices services, GroupId gr
         && exception.Source?.StartsWith(JsonLibrary, StringComparison.Ordinal) != true
         && exception.StackTrace?.Contains($" {JsonLibrary}.", StringComparison.Ordinal) != true;
 
+    /// <summary>Returns whether the pause after a failure is still in effect.</summary>
+    internal bool IsBackingOff(Instant now) => Failures > 0 && now < RetryAt;
+
     /// <summary>Logs a failure, and schedules the next attempt.</summary>
     internal void OnFailed(Exception failure, Instant now)
     {

@@ -193,6 +193,7 @@ internal sealed class Snapshotter
     }
 
     /// <summary>Takes a snapshot, unless one is in progress or the state cannot be captured now.</summary>
+    /// <remarks>Ignores the back-off. Callers that poll must check <see cref="Retries"/> first.</remarks>
     internal void Begin()
     {
         // A snapshot must end at a committed entry, but an on-disk state may be ahead of a log that was lost or

@@ -102,7 +102,7 @@ internal sealed class StateRepair
     /// </exception>
     internal Task<SnapshotPlace> RenewSnapshotAsync(LogIndex beyond) =>
         _inbox.InvokeAsync<SnapshotPlace>(
-            (done, _) =>
+            (done, now) =>
             {
                 bool isUseless =
                     _view.Now.IsWitness
@@ -128,7 +128,11 @@ internal sealed class StateRepair
                 done.SetResult(default);
                 if (_apply.Capturable > beyond)
                 {
-                    _snapshots.Begin();
+                    // The peer polls, so it must not trigger attempts during the back-off after a failure.
+                    if (!_snapshots.Retries.IsBackingOff(now))
+                    {
+                        _snapshots.Begin();
+                    }
                 }
                 else if (_apply.Applied == _apply.Committed && !_apply.IsStaging)
                 {
