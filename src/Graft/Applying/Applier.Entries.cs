@@ -133,7 +133,24 @@ internal sealed partial class Applier
 
     private async ValueTask DigestAsync(LogIndex entry)
     {
-        if (await ((IDigest)_machine).BeginDigestAsync() is { } digest)
+        IStateDigest? digest;
+        try
+        {
+            digest = await ((IDigest)_machine).BeginDigestAsync();
+        }
+        catch (Exception failure) when (failure is not InvariantViolationException)
+        {
+            // A digest doesn't change the state, so applying continues unless the state machine itself is broken.
+            if (IsMachineBroken)
+            {
+                throw;
+            }
+
+            _host.ReportNotice($"Failed to compute the digest of the state after entry {entry}. {failure.Message}");
+            return;
+        }
+
+        if (digest is not null)
         {
             _host.DigestBegun(entry, digest);
         }

@@ -127,6 +127,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// </summary>
     internal SystemState State => _system.State;
 
+    private bool IsMachineBroken =>
+        _machine is IRepairableStateMachine { IsDamaged: true } or IExternalMachine { IsBroken: true };
+
     /// <summary>The last entry applied.</summary>
     internal EntryId Applied
     {
@@ -498,7 +501,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         catch (Exception failure) when (failure is not InvariantViolationException)
         {
             // A capture doesn't change the state, so applying continues unless the state machine itself is broken.
-            if (_machine is IRepairableStateMachine { IsDamaged: true } or IExternalMachine { IsBroken: true })
+            if (IsMachineBroken)
             {
                 throw;
             }

@@ -17,8 +17,8 @@ public interface IDigest
     /// </summary>
     /// <remarks>
     /// Never called concurrently with another call to the state machine, except for queries if
-    /// <see cref="IDiskStateMachine.QueriesRunBeside"/> is true. An exception halts applying on this node, like one
-    /// from <see cref="IStateMachine.ApplyAsync"/>.
+    /// <see cref="IDiskStateMachine.QueriesRunBeside"/> is true. Must not modify the state. If this method throws, the
+    /// node takes no part in this comparison, and the state machine keeps running.
     /// </remarks>
     /// <returns>
     /// The digest to compute, or null if the state machine has none, in which case this method is not called again.

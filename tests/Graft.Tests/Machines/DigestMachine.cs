@@ -7,6 +7,9 @@ internal sealed class DigestMachine(TestMachine machine) : IStateMachine, IDiges
 {
     internal int Digests { get; private set; }
 
+    /// <summary>Called when a digest begins.</summary>
+    internal Action? OnDigest { get; set; }
+
     public ValueTask ApplyAsync(CommandBatch batch) => machine.ApplyAsync(batch);
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
@@ -19,6 +22,7 @@ internal sealed class DigestMachine(TestMachine machine) : IStateMachine, IDiges
     public async ValueTask<IStateDigest?> BeginDigestAsync()
     {
         Digests++;
+        OnDigest?.Invoke();
         return Digests % 2 == 0
             ? StateDigest.Of(await CaptureAsync())
             : StateDigest.Of(

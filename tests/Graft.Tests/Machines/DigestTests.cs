@@ -7,6 +7,26 @@ public sealed class DigestTests
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     [Fact]
+    public void A_digest_that_fails_to_begin_fails_only_that_comparison() =>
+        MemoryCluster.Play(async world =>
+        {
+            var log = new TestLog();
+            world.Configure = (_, options) => (options.Logger, options.CompareInterval) = (log, Interval);
+            world.Around = static (_, machine) =>
+                new DigestMachine(machine) { OnDigest = static () => throw new InvalidOperationException("NaN") };
+            GraftNode node = await world.StartAsync("a");
+
+            for (int i = 1; i <= 2; i++)
+            {
+                await MemoryCluster.WriteAsync(node, "write");
+                await world.World.DelayAsync(Interval * 2);
+
+                Assert.Null(node.Group().Halted);
+                Assert.Equal(i, log.Lines.Count(static line => line.Text.Contains("NaN", StringComparison.Ordinal)));
+            }
+        });
+
+    [Fact]
     public void A_diverged_follower_is_detected_and_repaired() =>
         Play(
             async (world, alarms, _) =>
