@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reachOf, sentencesOf, undoOf } from '../../../src/Graft.Console/Assets/sql/reach.js';
+import { guaranteeOf, reachOf, sentencesOf, undoOf } from '../../../src/Graft.Console/Assets/sql/reach.js';
 import { withTargets } from '../../../src/Graft.Console/Assets/sql/rows.js';
 
 const column = (name, key = 0) => ({ name, type: 'INTEGER', key, hidden: false, generated: false });
@@ -137,4 +137,12 @@ test('Undo is not offered when the query for detached rows reaches its limit', a
   const rows = Array.from({ length: 1001 }, (_, id) => [id, 1]);
 
   assert.equal(undoOf(await reachOf(tables[0], one, tables, given({ friend: rows }))), null);
+});
+
+test('A check in the same transaction is promised only after a complete read', async () => {
+  const tables = withTargets([shop, visit]);
+  const read = hasMore => reachOf(tables[0], one, tables, async () => ({ rows: [[5, 1]], hasMore }));
+
+  assert.match(guaranteeOf(await read(false)), /same transaction/);
+  assert.match(guaranteeOf(await read(true)), /may proceed/);
 });

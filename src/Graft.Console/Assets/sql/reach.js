@@ -103,6 +103,12 @@ export function sentencesOf({ deleted, detached, preventing, isWhole, failure })
   ].filter(text => text !== false);
 }
 
+/** Says whether the deletion repeats the check, which covers only complete reads. @param {Reach} reach */
+export const guaranteeOf = ({ isWhole }) =>
+  isWhole
+    ? 'The referencing rows are checked in the same transaction.'
+    : 'The deletion may proceed even if the referencing rows have changed.';
+
 /** Formats the row count per table: `1 row in customer, 2 rows in invoice`. @param {Found[]} rows */
 export function countsOf(rows) {
   /** @type {Map<string, number>} */

@@ -12,7 +12,7 @@ import { readChange, writeChange, writeChanges } from './data.js';
 import { coloured } from './editor.js';
 import { cellText } from './formats.js';
 import { Guard } from './guard.js';
-import { countsOf, reachOf, sentencesOf, undoOf } from './reach.js';
+import { countsOf, guaranteeOf, reachOf, sentencesOf, undoOf } from './reach.js';
 import { blobOf, bytesOf, guessKind, isNeverEmpty, isSame, kindOf, parse, textOf, whyOddText } from './values.js';
 
 /**
@@ -271,7 +271,7 @@ export async function removeRow(table, seen) {
           ? h('p.quiet', 'Checking for referencing rows…')
           : sentencesOf(found).map(text => notice('warning', h('p', text))),
         found?.failure && h('p.quiet', found.failure),
-        statement(deleteRow(table, seen), `${whyAsSeen} The referencing rows are checked in the same transaction.`),
+        statement(deleteRow(table, seen), found ? `${whyAsSeen} ${guaranteeOf(found)}` : whyAsSeen),
       ];
     },
     act: async signal => {
