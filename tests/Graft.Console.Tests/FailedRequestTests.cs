@@ -22,9 +22,8 @@ public sealed class FailedRequestTests(Browser browser)
 
         foreach ((string place, string heading, string request) in cases)
         {
-            await visit.Page.RouteAsync(
-                $"**/api/v1/{request}*",
-                route => route.FulfillAsync(new() { Status = 503, Body = $"Too busy for the {request}." })
+            await visit.Page.RouteAsync($"**/api/v1/{request}*", route =>
+                route.FulfillAsync(new() { Status = 503, Body = $"Too busy for the {request}." })
             );
             await visit.GoAsync(place, heading);
             await Assertions.Expect(visit.Page.GetByText($"Too busy for the {request}.")).ToBeVisibleAsync();

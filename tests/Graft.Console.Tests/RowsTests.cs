@@ -136,9 +136,8 @@ public sealed class RowsTests(Browser browser) : IAsyncLifetime
         await Cell(visit, "Ann Lindquist").ClickAsync();
         await visit.Button("Delete row").ClickAsync();
         var held = new TaskCompletionSource<IRoute>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await visit.Page.RouteAsync(
-            "**/db/execute?*",
-            route => held.TrySetResult(route) ? Task.CompletedTask : route.ContinueAsync()
+        await visit.Page.RouteAsync("**/db/execute?*", route =>
+            held.TrySetResult(route) ? Task.CompletedTask : route.ContinueAsync()
         );
 
         await visit.Button("Delete 4 rows").ClickAsync();

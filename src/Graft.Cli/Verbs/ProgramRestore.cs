@@ -261,9 +261,7 @@ internal sealed class ProgramRestore(
 
         // Corruption is a reason to restore, so it must not block the restore.
         void Warn(string corrupt) =>
-            run.Warn(
-                $"the database '{corrupt}' is corrupt; the safety copy contains it, but graft restore rejects it"
-            );
+            run.Warn($"the database '{corrupt}' is corrupt; the safety copy contains it, but graft restore rejects it");
     }
 
     private static async Task<ulong> UploadAsync(
