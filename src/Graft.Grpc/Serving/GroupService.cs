@@ -42,6 +42,12 @@ internal sealed class GroupService(NodeAccess nodes, TimeProvider time, IHostApp
         GroupMessages.Validate(request);
         GraftGroup group = await nodes.GroupAsync(request.Group, context.CancellationToken);
         var write = new WriteId(default, request.Session, request.Number);
+        if (!group.Sessions.Origin.MayResolve(write.Session, AccountOf(context)))
+        {
+            const string Message = "The outcome is unknown: the session belongs to another account, group or cluster.";
+            throw new UnknownOutcomeException(Message, write) { IsForgotten = true };
+        }
+
         try
         {
             WriteResult result = await group.ResolveAsync(write, CallTime.Left(context, time));

@@ -220,7 +220,7 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
             command = database.Machine?.WithSender(command, exchange.Caller.Sender) ?? command;
             WriteResult written = await cluster.Group.WriteAsync(
                 command,
-                IdempotencyKey.OptionsOf(exchange, cluster.Group),
+                new WriteOptions { Timeout = exchange.Timeout },
                 exchange.Aborted
             );
             if (SqlWire.DecodeAnswer(written.Answer).Refusal is not { } refusal)

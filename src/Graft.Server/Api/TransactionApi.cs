@@ -119,6 +119,16 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         WriteOptions key = IdempotencyKey.OptionsOf(exchange, cluster.Group);
         if (found is not null)
         {
+            // The commit would be discarded as a duplicate, so the statements' results must not be returned.
+            if (exchange.Parameters.Has(Commit) && await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
+            {
+                await found.RollbackAsync();
+                throw IdempotencyKey.RefuseRepetition(
+                    exchange,
+                    "This transaction was rolled back. Look up the key's outcome, and use a new key after a conflict."
+                );
+            }
+
             if (key.Session != 0 && !_keys.TryAdd(found.Id, key))
             {
                 throw IdempotencyKey.RefuseRepetition(

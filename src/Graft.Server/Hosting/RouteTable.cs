@@ -236,7 +236,6 @@ internal static class RouteTable
             },
             new Route("/api/v1/users", RequiredPermission.Administrator)
             {
-                Keys = KeyHandling.ByHandler,
                 Get = accounts.ListUsersAsync,
                 Post = accounts.PutUserAsync,
                 Delete = accounts.RemoveUserAsync,

@@ -133,8 +133,17 @@ internal sealed class HranaHttp(
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
-            if (IdempotencyKey.IsIn(exchange) && IsRepeatable(pipeline.Baton, client))
+            if (IdempotencyKey.IsIn(exchange))
             {
+                if (!IsStateless(pipeline.Baton, client))
+                {
+                    throw new HranaException(
+                        HranaException.Malformed,
+                        $"{IdempotencyKey.Header} can't be used in a stream that has state, such as an open "
+                            + "transaction; omit the header, or send the whole transaction in one request"
+                    );
+                }
+
                 await claims.ClaimAsync(exchange);
             }
 
@@ -177,8 +186,8 @@ internal sealed class HranaHttp(
         }
     }
 
-    // Any other baton is valid only once. Its stream may hold the write lock, for which a claim would have to wait.
-    private static bool IsRepeatable(string? baton, HranaClient client) =>
+    // Any other stream may hold the write lock, for which a claim would have to wait.
+    private static bool IsStateless(string? baton, HranaClient client) =>
         baton is null
         || PortableState.Read(baton, client.Caller.Name) is not null
         || HranaStreamRegistry.IsReplaceable(baton);

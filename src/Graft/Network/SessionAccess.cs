@@ -19,10 +19,10 @@ internal static class SessionAccess
         }
 
         // A fence with AnsweredBelow would also discard the owner's results. An application's guard doesn't identify
-        // administrators, and restricts lookups in AdmitWrite and Release instead.
+        // administrators, so only callers without an account, such as the operator, count as such.
         bool isPermittedLookup =
             call is { Form: WriteForm.Fence, Options.AnsweredBelow: 0 }
-            && (origin.MayResolve(options.Session, account) || accounts?.MayResolveAll(caller) != false);
+            && (origin.MayResolve(options.Session, account) || (accounts?.MayResolveAll(caller) ?? (account is null)));
         if (!isPermittedLookup)
         {
             origin.DemandSession(options.Session, account);

@@ -105,6 +105,27 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
     }
 
     [Fact]
+    public async Task A_second_run_of_a_committed_transaction_returns_no_results()
+    {
+        string key = $"{await OpenAsync("root")}/1";
+
+        Assert.Matches("^200", await AskAsync($"POST /db/execute?tx={await BeginAsync()}&commit", Insert, key));
+        Assert.Matches("^409", await AskAsync($"POST /db/execute?tx={await BeginAsync()}&commit", Insert, key));
+    }
+
+    [Fact]
+    public async Task A_libsql_stream_with_state_refuses_a_key()
+    {
+        string key = $"{await OpenAsync("root")}/1";
+        string begun = await AskAsync("POST /v2/pipeline", Pipeline.Replace(Sql, "BEGIN", StringComparison.Ordinal));
+        string baton = begun.Split("\"baton\":")[1].Split('"')[1];
+
+        string refused = await AskAsync("POST /v2/pipeline", $$"""{"baton":"{{baton}}","requests":[]}""", key);
+
+        Assert.Matches("^400 .*stream that has state", refused);
+    }
+
+    [Fact]
     public async Task A_claimed_key_does_not_resolve_as_applied()
     {
         ulong session = await OpenAsync("root");
