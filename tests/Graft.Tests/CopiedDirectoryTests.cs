@@ -179,6 +179,123 @@ public sealed class CopiedDirectoryTests
             }
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_copy_is_refused_although_no_new_connection_reaches_its_original(bool isSlow) =>
+        MemoryCluster.Play(async world =>
+        {
+            bool isBlocked = false;
+            Redirect(world, (_, to) => isBlocked && to == "b" ? "nowhere" : to);
+            await CopyAsync(world);
+            isBlocked = true;
+            if (isSlow)
+            {
+                Array.ForEach(Members, name => world.Network.Cut(name, "nowhere"));
+            }
+
+            await AssertRefusedAsync(world);
+
+            isBlocked = false;
+            await AssertUnaffectedAsync(world);
+        });
+
+    [Fact]
+    public void A_peer_never_dials_a_copy_that_another_peer_refuses() =>
+        MemoryCluster.Play(async world =>
+        {
+            bool isBlocked = false;
+            List<string> dialed = [];
+            Redirect(world, (from, to) =>
+            {
+                dialed.Add(to);
+                return isBlocked && (to == "b" || (from, to) is ("b", "c")) ? "nowhere" : to;
+            });
+            await CopyAsync(world);
+            isBlocked = true;
+            world.Network.Cut("a", "nowhere");
+            world.Network.Reset("b", "c");
+
+            await AssertRefusedAsync(world);
+
+            Assert.DoesNotContain("copy", dialed);
+        });
+
+    [Fact]
+    public void Another_cluster_with_the_same_node_ids_marks_no_directory() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            await RestartAsync(world, "b");
+            var caller = new CallConnectionOptions
+            {
+                Cluster = new ClusterId(7),
+                Node = world.Nodes["b"].Id,
+                Incarnation = new Incarnation(1),
+            };
+
+            Assert.Equal(RefusalCode.OtherCluster, await GetRefusalAsync(world, caller));
+        });
+
+    [Fact]
+    public void A_node_that_its_peers_have_not_accepted_marks_no_directory() =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            await RestartAsync(world, "b");
+            var caller = new CallConnectionOptions
+            {
+                Cluster = world.Nodes["b"].Cluster,
+                Node = world.Nodes["b"].Id,
+                Incarnation = new Incarnation(1),
+            };
+            await world.StopAsync("c");
+            await world.StopAsync("a");
+            world.Disks["moved"] = MemoryCluster.CopyOf(world.Disks["a"]);
+            world.Network.Cut("a", "c");
+            Task<GraftNode> starting = world.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
+
+            Assert.Equal(HelloRefusal.NodeIdInUse, await GetRefusalAsync(world, caller));
+            await world.StopAsync("b");
+            await world.StartAsync("moved");
+
+            await starting;
+            Assert.Equal(RefusalCode.EarlierLife, await GetRefusalAsync(world, caller));
+        });
+
+    [Fact]
+    public void A_copy_that_a_seed_refuses_is_reported_as_a_copy() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftNode node = await world.StartAsync("a");
+
+            node.NodeNetwork.OnSeedRefused(new HelloRefusal(RefusalCode.EarlierLife, 2, 1, ""));
+
+            Assert.Contains("copy of a running member", (await node.Failed)?.Message, StringComparison.Ordinal);
+        });
+
+    private static async Task<RefusalCode> GetRefusalAsync(MemoryCluster world, CallConnectionOptions caller)
+    {
+        HelloRefusedException refused = await Assert.ThrowsAsync<HelloRefusedException>(async () =>
+            await CallConnection.OpenAsync(
+                caller,
+                world.Network.At("other"),
+                MemoryCluster.At("a"),
+                world.World.Time,
+                CancellationToken.None
+            )
+        );
+        return refused.Refusal.Code;
+    }
+
+    private static void Redirect(MemoryCluster world, Func<string, string, string> resolve) =>
+        world.ChangeSeams = (name, seams) =>
+            seams with
+            {
+                Network = new RedirectingNetwork(world.Network.At(name), host => resolve(name, host)),
+            };
+
     private static async Task CopyAsync(MemoryCluster world)
     {
         await world.StartThreeAsync();
@@ -209,5 +326,14 @@ public sealed class CopiedDirectoryTests
             Assert.False(world.Nodes[name].Failed.IsCompleted, name);
             await MemoryCluster.WriteAsync(world.Nodes[name], name);
         }
+    }
+
+    private sealed class RedirectingNetwork(INetwork inner, Func<string, string> resolve) : INetwork
+    {
+        public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) =>
+            inner.ConnectAsync(MemoryCluster.At(resolve(address.Host)), cancellation);
+
+        public ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation) =>
+            inner.ListenAsync(address, cancellation);
     }
 }

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Tests;
@@ -157,7 +158,152 @@ public sealed class OldCopyTests
             Assert.Contains(await world.Leader.AskPeersAsync(TimeSpan.FromSeconds(1)), static report =>
                 report.Vitals?.Trouble.Contains("lost acknowledged writes", StringComparison.Ordinal) == true
             );
+
+            await world.StopAsync("a");
+            keeper = await world.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            Assert.NotNull(keeper.Group().Divergence);
+
+            await world.StopAsync("a");
+            ClusterRecovery.Recover(world.Disks["a"], [], new RecoveryOptions { Drawn = 7 });
+            keeper = await world.StartAsync("a");
+            await MemoryCluster.WriteAsync(keeper, "after");
+            Assert.Equal(["before", "paid", "after"], world.Machines["a"].Applied);
+            Assert.Null(keeper.Group().Divergence);
         });
+
+    [Fact]
+    public void A_seed_that_has_moved_refuses_a_stale_directory_until_it_is_recovered() =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            MemoryDisk old = MemoryCluster.CopyOf(world.Disks["b"]);
+            await world.StopAsync("a");
+            world.Disks["moved"] = world.Disks["a"];
+            await world.StartAsync("moved");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await world.StopAsync("b");
+            await world.StopAsync("c");
+            world.Disks["old"] = old;
+
+            await Assert.ThrowsAsync<OutdatedDirectoryException>(async () =>
+            {
+                GraftNode stale = await world.StartAsync("old", "moved");
+                Exception? failure = await stale.Failed;
+                await world.StopAsync("old");
+                throw failure!;
+            });
+
+            ClusterRecovery.Recover(old, [], new RecoveryOptions { Drawn = 7 });
+            GraftNode recovered = await world.StartAsync("old", "moved");
+            recovered.NodeNetwork.OnSeedRefused(new HelloRefusal(RefusalCode.OlderLog, 1, 2, ""));
+            Assert.Equal("2:after", await MemoryCluster.WriteAsync(recovered, "after"));
+        });
+
+    [Fact]
+    public void A_stale_directory_stays_refused_until_every_group_is_recovered() =>
+        MemoryCluster.Play(async world =>
+        {
+            var second = new GroupId(2);
+            world.Others = static (_, _) => new TestMachine();
+            GraftNode node = await world.StartAsync("a");
+            await node.CreateGroupAsync(second, default, CancellationToken.None);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(2));
+            await world.StopAsync("a");
+            MemoryDisk disk = world.Disks["a"];
+            OutdatedMarker.Write(disk, OutdatedDirectoryException.Stale(node.Id, ""));
+
+            ClusterRecovery.Recover(disk, [], new RecoveryOptions { Groups = [GraftNode.DefaultGroup], Drawn = 7 });
+            OutdatedDirectoryException refused = await Assert.ThrowsAsync<OutdatedDirectoryException>(() =>
+                world.StartAsync("a")
+            );
+            Assert.EndsWith("yet to be recovered: g2.", refused.Message, StringComparison.Ordinal);
+
+            ClusterRecovery.Recover(disk, [], new RecoveryOptions { Groups = [second], Drawn = 7 });
+            await world.StartAsync("a");
+        });
+
+    [Fact]
+    public void Repeating_an_earlier_recovery_keeps_the_verdict() =>
+        MemoryCluster.Play(async world =>
+        {
+            await RollBackAsync(world);
+            await world.StopAsync("a");
+            MemoryDisk disk = world.Disks["b"];
+            SurvivorState[] recovered =
+            [
+                .. ClusterRecovery.Recover(
+                    world.Disks["a"],
+                    ClusterRecovery.Inspect(disk),
+                    new RecoveryOptions { Drawn = 7 }
+                ),
+            ];
+            ClusterRecovery.Follow(disk, recovered);
+            OutdatedMarker.Write(disk, OutdatedDirectoryException.Stale(recovered[0].Node, ""));
+
+            ClusterRecovery.Follow(disk, recovered);
+
+            await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("b"));
+        });
+
+    [Theory]
+    [InlineData("corrupt")]
+    [InlineData("truncated")]
+    [InlineData("missing")]
+    public void A_damaged_log_is_repaired_unless_the_node_cannot_see_the_damage(string damage) =>
+        MemoryCluster.Play(async world =>
+        {
+            await StartAsync(world);
+            for (int i = 0; i < 5; i++)
+            {
+                await MemoryCluster.WriteAsync(world.Leader, $"w{i}");
+            }
+
+            await world.StopAsync("b");
+            MemoryDisk disk = world.Disks["b"];
+            string path =
+                "log/"
+                + disk.ListFiles("log")
+                    .Order(StringComparer.Ordinal)
+                    .Last(static name => !name.StartsWith("spare", StringComparison.Ordinal));
+            byte[] bytes = disk.ReadIfExists(path, 2 << 20).ToArray();
+            int at = bytes.AsSpan().IndexOf("before"u8);
+            bytes[at] ^= 1;
+            disk.Delete(path);
+            if (damage != "missing")
+            {
+                using IDiskFile file = disk.Open(path, DiskAccess.Create);
+                file.Write(bytes.AsSpan(0, damage == "truncated" ? at : bytes.Length), 0);
+            }
+
+            if (damage == "truncated")
+            {
+                // This looks like a torn write, so the node would vote as if it had lost nothing.
+                await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("b", "a"));
+                Assert.True(disk.FileExists("outdated"));
+                world.Disks["b"] = disk = new MemoryDisk();
+            }
+
+            await world.StartAsync("b", "a");
+
+            await world.World.UntilAsync(() => world.Machines["b"].Applied.Contains("w4"), "the log is repaired");
+            Assert.False(disk.FileExists("outdated"));
+        });
+
+    [Fact]
+    public void A_peer_whose_link_is_closed_no_longer_blocks_the_start()
+    {
+        var hellos = new StartupHandshakeGate(static (_, _) => { });
+        hellos.Await([new NodeId(2)]);
+        hellos.OnResponded(new NodeId(2), isIdInUse: true);
+        hellos.OnTimeout();
+        hellos.OnLinksClosed(static peer => peer == new NodeId(3));
+        Assert.False(hellos.HasPassed);
+
+        hellos.OnLinksClosed(static peer => peer == new NodeId(2));
+
+        Assert.True(hellos.HasPassed);
+    }
 
     [Fact]
     public void Messages_are_held_until_all_voters_complete_the_handshake()

@@ -215,7 +215,7 @@ internal sealed class Acceptor
             hello = hello is null ? null : hello with { RemoteName = connection.RemoteName };
             _connections.RecordHello(served, hello);
             refusal ??= _endpoint.Host.Judge(hello!, connection.PeerNames) ?? await _copies.CheckAsync(hello!);
-            refusal ??= _connections.Admit(served, hello!);
+            refusal = _copies.LimitVerdict(hello!, refusal ?? _connections.Admit(served, hello!));
             await ReplyAsync(connection, hello, refusal, proof);
             if (refusal is null)
             {
@@ -334,7 +334,10 @@ internal sealed class Acceptor
         var welcome = new Welcome
         {
             Version = hello!.Versions.NewestInCommon(VersionRange.Spoken)!.Value,
-            Features = hello.Kind == ConnectionKind.Peer ? hello.Features & WireFeatures.All : 0,
+            Features =
+                hello.Kind == ConnectionKind.Peer ? hello.Features & WireFeatures.All
+                : _endpoint.IsProvisional() ? WireFeatures.Provisional
+                : 0,
             Cluster = _endpoint.Host.Cluster,
             Node = _options.Node,
             Incarnation = _options.Incarnation,
@@ -361,10 +364,27 @@ internal sealed class Acceptor
             return null;
         }
 
-        _endpoint.Host.PeerHeard(receiver.Node, hello.Incarnation, hello.Advertised);
+        // A provisional sender may be a copy, whose address must not replace the original's.
+        bool isProvisional = CopyDetector.IsProvisional(hello.Features);
+        if (!isProvisional)
+        {
+            _endpoint.Host.PeerHeard(receiver.Node, hello.Incarnation, hello.Advertised);
+        }
+
         _endpoint.FindPeer(receiver.Node)?.TryAtOnce();
-        string? error = await receiver.RunAsync(reader, _peerFrames, _connections.TryConfirm);
+        string? error = await receiver.RunAsync(reader, _peerFrames, Confirm);
         _connections.Unregister(receiver);
         return receiver.IsRetired ? null : error;
+
+        bool Confirm(PeerReceiver sender)
+        {
+            bool isConfirmed = _connections.TryConfirm(sender);
+            if (isConfirmed && isProvisional)
+            {
+                _endpoint.Host.PeerHeard(sender.Node, hello.Incarnation, hello.Advertised);
+            }
+
+            return isConfirmed;
+        }
     }
 }

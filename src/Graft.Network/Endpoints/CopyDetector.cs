@@ -12,8 +12,13 @@ namespace Graft.Network;
 /// </remarks>
 internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connections)
 {
-    /// <summary>Returns the process that now responds as a node at an address, or null if none does.</summary>
-    internal static async Task<NodeInstance?> ProbeAsync(
+    private const int ClaimsMax = 4096;
+
+    // When each process first asked for a peer connection while another process may have had its ID.
+    private readonly Dictionary<(NodeId, NodeInstance), long> _claims = [];
+
+    /// <summary>Returns the response of a node of this cluster at an address, or null if it isn't there.</summary>
+    internal static async Task<Welcome?> ProbeAsync(
         Endpoint endpoint,
         NodeId node,
         NodeAddress address,
@@ -34,9 +39,7 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
                 either.Token
             );
             Welcome found = connection.Server;
-            return found.Node == node && found.Cluster == endpoint.Host.Cluster
-                ? new NodeInstance(found.Incarnation, found.Start)
-                : null;
+            return found.Node == node && found.Cluster == endpoint.Host.Cluster ? found : null;
         }
         catch (Exception failure) when (ConnectionFaults.Is(failure))
         {
@@ -72,17 +75,68 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
         if (
             (member?.Advertised ?? endpoint.FindAddress?.Invoke(node)) is { } address
             && ((hello.Advertised ?? address) != address || connected is not null || IsLinkedToOther(node, sender))
-            && await ProbeAsync(endpoint, node, address, endpoint.Stopping) is { } running
-            && running.DiffersFrom(sender)
         )
         {
-            // Unless the responder has taken part in the cluster, it may be the copy, such as one left by a move.
-            return connections.FindRecord(node)?.Instance.DiffersFrom(running) == false
-                ? RefuseCopy(hello, running, address)
-                : RefuseForNow(node);
+            // A probe can outlast the sender's wait for its handshakes. This refusal extends that wait.
+            if (hello.Kind == ConnectionKind.Peer && TryAddClaim(node, sender) && IsProvisional(hello.Features))
+            {
+                return RefuseForNow(node);
+            }
+
+            if (await FindOtherAsync(node, sender, address) is { } other)
+            {
+                // Unless the responder has taken part in the cluster, it may be the copy, such as one left by a move.
+                return connections.FindRecord(node)?.Instance.DiffersFrom(other) == false
+                    ? RefuseCopy(hello, other, address)
+                    : RefuseForNow(node);
+            }
         }
 
         return HearsOther(node, sender) ? RefuseForNow(node) : null;
+    }
+
+    /// <summary>Makes a verdict on a directory temporary while this node may itself be a copy.</summary>
+    internal HelloRefusal? LimitVerdict(Hello hello, HelloRefusal? refusal) =>
+        refusal?.Code is RefusalCode.EarlierLife or RefusalCode.OlderLog or HelloRefusal.CopiedDirectory
+        && endpoint.IsProvisional()
+            ? RefuseForNow(hello.Node!.Value)
+            : refusal;
+
+    internal static bool IsProvisional(ulong features) => (features & WireFeatures.Provisional) != 0;
+
+    private bool TryAddClaim(NodeId node, NodeInstance sender)
+    {
+        lock (_claims)
+        {
+            if (_claims.Count >= ClaimsMax)
+            {
+                _claims.Clear();
+            }
+
+            return _claims.TryAdd((node, sender), endpoint.Time.GetTimestamp());
+        }
+    }
+
+    private async Task<NodeInstance?> FindOtherAsync(NodeId node, NodeInstance sender, NodeAddress address)
+    {
+        if (
+            await ProbeAsync(endpoint, node, address, endpoint.Stopping) is { } found
+            && NodeInstance.Of(found).DiffersFrom(sender)
+        )
+        {
+            return NodeInstance.Of(found);
+        }
+
+        // The original may accept no new connection, and still respond to pings on the existing one.
+        long since;
+        lock (_claims)
+        {
+            since = _claims.GetValueOrDefault((node, sender), long.MaxValue);
+        }
+
+        return endpoint.FindPeer(node)?.FindResponderAfter(since) is { } linked && linked.DiffersFrom(sender)
+            ? linked
+            : null;
     }
 
     private bool IsLinkedToOther(NodeId node, NodeInstance sender) =>
@@ -97,7 +151,7 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
     // Releases up to 0.4.0 are never provisional, and stop only for the codes that they know.
     private static HelloRefusal RefuseCopy(Hello hello, NodeInstance running, NodeAddress address) =>
         new(
-            (hello.Features & WireFeatures.Provisional) != 0 ? HelloRefusal.CopiedDirectory : RefusalCode.EarlierLife,
+            IsProvisional(hello.Features) ? HelloRefusal.CopiedDirectory : RefusalCode.EarlierLife,
             hello.Incarnation.Value,
             running.Incarnation.Value,
             $"{hello.Node} was already running at {address} when a copy of it connected."

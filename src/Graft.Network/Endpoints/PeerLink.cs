@@ -31,7 +31,7 @@ public sealed class PeerLink
     private NodeAddress? _dialed;
     private DateTimeOffset _since;
     private string _lastError = "";
-    private Incarnation _incarnation;
+    private NodeInstance _instance;
     private long? _routineSince;
     private long _drops;
     private long _unsent;
@@ -63,7 +63,7 @@ public sealed class PeerLink
                     _isConnected,
                     _since,
                     _address,
-                    _incarnation,
+                    _instance.Incarnation,
                     _lastError,
                     _sender?.QueuedBytes ?? 0,
                     _pings.RoundTrip,
@@ -163,6 +163,15 @@ public sealed class PeerLink
         lock (_gate)
         {
             return _sender?.IsSending(group) == true;
+        }
+    }
+
+    /// <summary>Returns the peer's process if a ping that was sent after a timestamp has been acknowledged.</summary>
+    internal NodeInstance? FindResponderAfter(long timestamp)
+    {
+        lock (_gate)
+        {
+            return _pings.AnsweredFrom > timestamp ? _instance : null;
         }
     }
 
@@ -382,7 +391,7 @@ public sealed class PeerLink
         lock (_gate)
         {
             (_isConnected, _isSilent, _routineSince) = (true, false, null);
-            (_connection, _incarnation, _since) = (dialed.Connection, dialed.Welcome.Incarnation, _time.GetUtcNow());
+            (_connection, _instance, _since) = (dialed.Connection, NodeInstance.Of(dialed.Welcome), _time.GetUtcNow());
             _pings.Begin();
             _sender!.OnConnected(dialed.Welcome);
             if (_closing.IsCancellationRequested)

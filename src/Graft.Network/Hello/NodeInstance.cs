@@ -9,6 +9,8 @@ internal readonly record struct NodeInstance(Incarnation Incarnation, ulong Star
 {
     internal static NodeInstance Of(Hello hello) => new(hello.Incarnation, hello.Log.Start);
 
+    internal static NodeInstance Of(Welcome welcome) => new(welcome.Incarnation, welcome.Start);
+
     /// <summary>Whether the two are certain to be different processes.</summary>
     internal bool DiffersFrom(NodeInstance other) =>
         Incarnation != other.Incarnation || (Start != other.Start && Start != 0 && other.Start != 0);

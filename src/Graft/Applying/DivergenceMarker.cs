@@ -21,17 +21,36 @@ namespace Graft;
 /// </remarks>
 /// <param name="disk">The data directory.</param>
 /// <param name="group">The group that owns the state.</param>
-internal sealed class DivergenceMarker(IDisk disk, GroupId group)
+/// <param name="path">The file's name, if it isn't the marker of the state.</param>
+internal sealed class DivergenceMarker(IDisk disk, GroupId group, string? path = null)
 {
+    private const string LogPrefix = "conflict-";
     private const int Size = 20;
     private const int ReadAttempts = 3;
 
-    private readonly string _path = PathOf(group);
+    private readonly string _path = path ?? PathOf(group);
 
     private static ReadOnlySpan<byte> Magic => "GRAFTWS1"u8;
 
     /// <summary>Returns the file's name in the data directory.</summary>
     internal static string PathOf(GroupId group) => $"wrong-{group}";
+
+    /// <summary>Deletes the log markers of all groups.</summary>
+    internal static void DeleteForLogs(IDisk disk)
+    {
+        foreach (
+            string name in disk.ListFiles("").Where(static name => name.StartsWith(LogPrefix, StringComparison.Ordinal))
+        )
+        {
+            disk.DeleteRootFile(name);
+        }
+    }
+
+    /// <summary>
+    /// Returns the marker <c>conflict-GROUP</c>, which records that the committed log has diverged from the leader's.
+    /// It contains the commit index, and persists until a recovery.
+    /// </summary>
+    internal DivergenceMarker ForLog() => new(disk, group, $"{LogPrefix}{group}");
 
     /// <summary>
     /// Returns the index that a replacement state must be past, or null if the state has not diverged. A corrupt marker

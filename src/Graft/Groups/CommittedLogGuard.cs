@@ -7,10 +7,25 @@ namespace Graft;
 /// The core rejects the conflicting append, but would install a later snapshot over what may be the last copy of
 /// acknowledged writes. So the group ignores all further messages, which also makes the node unready.
 /// </remarks>
-internal sealed class CommittedLogGuard(GroupServices services, GroupId group, RaftCore core, PublishedView view)
+internal sealed class CommittedLogGuard(
+    GroupServices services,
+    GroupId group,
+    RaftCore core,
+    PublishedView view,
+    DivergenceMarker marker
+)
 {
     /// <summary>The description of the conflict, or null if there is none.</summary>
     internal string? Conflict { get; private set; }
+
+    /// <summary>Restores a conflict that was found before a restart. Call before the first message.</summary>
+    internal void Load()
+    {
+        if (marker.Read() is { } commit)
+        {
+            Publish("A leader", commit);
+        }
+    }
 
     /// <summary>Passes a message to the log, unless there has been a conflict.</summary>
     internal void Step(LocalLog log, ReceivedMessage received, Instant now)
@@ -22,13 +37,21 @@ internal sealed class CommittedLogGuard(GroupServices services, GroupId group, R
         }
         else if (log.Step(received, now) == StepOutcome.ContradictsCommitted)
         {
-            Conflict =
-                $"The leader {sender} of {group} contradicts entries that {core.Id} knows to be committed, at or "
-                + $"before index {core.CommitIndex}. The cluster has lost acknowledged writes, probably because a "
-                + $"member ran on an old copy of its data directory. {core.Id} keeps its log, and no longer takes part "
-                + "in the group. Stop it and save its data directory, then see 'graft help replace-a-machine'.";
-            view.SetDivergence(Conflict);
-            services.Failure.ReportDivergence(group, Conflict);
+            string warning = marker.Write(core.CommitIndex) is { } failure
+                ? $" Don't restart the node, because recording the conflict failed: {failure}"
+                : "";
+            Publish($"The leader {sender}", core.CommitIndex);
+            services.Failure.ReportDivergence(group, Conflict + warning);
         }
+    }
+
+    private void Publish(string leader, LogIndex commit)
+    {
+        Conflict =
+            $"{leader} of {group} contradicts entries that {core.Id} knows to be committed, at or "
+            + $"before index {commit}. The cluster has lost acknowledged writes, probably because a "
+            + $"member ran on an old copy of its data directory. {core.Id} keeps its log, and no longer takes part "
+            + "in the group. Stop it and save its data directory, then see 'graft help replace-a-machine'.";
+        view.SetDivergence(Conflict);
     }
 }

@@ -129,7 +129,11 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             this,
             divergenceMarker
         );
-        _comparison = new StateComparison(services, settings, _core, _apply, applier, _repair, _intake, _view, _inbox);
+        _comparison = new StateComparison(services, settings, _core, _apply, applier, _repair, _intake, _view, _inbox)
+        {
+            LogGuard = new CommittedLogGuard(services, Id, _core, _view, divergenceMarker.ForLog()),
+        };
+        _comparison.LogGuard.Load();
         _members = new GroupMembers(services, Id, _core, _apply, _view, _inbox, ElectionTimeout, origin);
         var deferral = new LeadershipDeferral(services, settings, _core, _apply, _poison, _log, ElectionTimeout);
         var outage = new OutageWatch(settings, _core, now => Compose(_core.Status(now), now));

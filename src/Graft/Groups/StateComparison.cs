@@ -22,7 +22,7 @@ internal sealed class StateComparison(
     private LogIndex _alarmed;
 
     /// <summary>Detects that the logs have diverged, which no later digest disproves.</summary>
-    internal CommittedLogGuard LogGuard { get; } = new(services, settings.Group, core, view);
+    internal required CommittedLogGuard LogGuard { get; init; }
 
     /// <summary>The time of the next comparison, or never if there is nothing to compare.</summary>
     internal Instant NextDeadline => IsWanted ? _compareAt : Instant.Never;

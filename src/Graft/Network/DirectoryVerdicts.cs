@@ -48,7 +48,12 @@ internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, Startup
     internal void OnRefused(NodeId? peer, HelloRefusal refusal)
     {
         NodeId by = peer ?? runtime.Identity.Node;
-        if (refusal.Code == HelloRefusal.CopiedDirectory)
+
+        // A peer that can't tell this node's release refuses a copy with EarlierLife, despite its later incarnation.
+        if (
+            refusal.Code == HelloRefusal.CopiedDirectory
+            || (refusal.Code == RefusalCode.EarlierLife && refusal.Said > refusal.Held)
+        )
         {
             Fail(OutdatedDirectoryException.Copied(by, refusal.Text));
         }

@@ -82,7 +82,8 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         if (LastAddress.Find(_runtime.Disk, _runtime) is { } last && last != (_options.Advertised ?? _options.Listen))
         {
             _hasMoved = true;
-            if (await CopyDetector.ProbeAsync(_endpoint, self, last, cancellation) is not null)
+            Welcome? found = await CopyDetector.ProbeAsync(_endpoint, self, last, cancellation);
+            if (found is not null && !CopyDetector.IsProvisional(found.Features))
             {
                 var verdict = OutdatedDirectoryException.Copied(self, $"{self} was already running at {last}.");
                 _verdicts.Fail(verdict);
@@ -202,6 +203,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         RecordTimeout(node, null);
         _conflicts.End(node);
         _endpoint.Forget(node);
+        _startupGate.OnLinksClosed(peer => peer == node);
     }
 
     /// <summary>
@@ -211,6 +213,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     internal void DropNonMembers()
     {
         _endpoint.EndLinks(IsMember, _options.SilenceMax);
+        _startupGate.OnLinksClosed(peer => _endpoint.FindPeer(peer) is null);
         _runtime.Callbacks.Broadcaster.RetainPeers(IsMember);
     }
 
@@ -381,10 +384,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         && group.Epoch.Excludes(peerEpoch)
         && !group.View.Membership.Contains(node);
 
-    /// <summary>Handles a seed's refusal. A witness may know no other address, so no link would be refused.</summary>
+    /// <summary>Handles a seed's refusal, which is the only one if the links have no current address.</summary>
     internal void OnSeedRefused(HelloRefusal refusal)
     {
-        if (FindVoters().All(voter => _endpoint.FindPeer(voter)?.Address is null))
+        // The seeds of a node that was just recovered may belong to the cluster that it has left.
+        if (Epoch.Number <= Epoch.First.Number || FindVoters().Count > 0)
         {
             _verdicts.OnRefused(null, refusal);
         }
@@ -433,7 +437,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);
         _runtime.Callbacks.Broadcaster.Publish(new PeerReachableEvent(node));
-        RecordAdvertised(node, welcome.Advertised);
+        PeerHeard(node, welcome.Incarnation, welcome.Advertised);
     }
 
     // Record the timeout before sending anything to the node, because a lease may be based on its responses. Null
@@ -461,9 +465,6 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         PublishUnreachable(node, why);
         _runtime.ReportUnreachable(node);
     }
-
-    void IEndpointHost.PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised) =>
-        RecordAdvertised(node, advertised);
 
     ValueTask<CallReply> IEndpointHost.ServeAsync(CallRequest request, CancellationToken cancellation) =>
         _calls!.ServeAsync(request, cancellation);
@@ -553,7 +554,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         await _endpoint.DisposeAsync();
     }
 
-    private void RecordAdvertised(NodeId node, NodeAddress? advertised)
+    public void PeerHeard(NodeId node, Incarnation incarnation, NodeAddress? advertised)
     {
         if (advertised is { } address && node != _options.Node)
         {

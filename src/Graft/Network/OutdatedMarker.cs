@@ -11,12 +11,14 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// The file's existence is the verdict, so it is written in place: a full disk or a crash can cost only the details.
-/// Its two lines are the ID of the detecting node, and the error message.
+/// Its two lines are the ID of the detecting node, and the error message. After a recovery of only some groups,
+/// <c>outdated-groups</c> lists the others.
 /// </remarks>
 internal static class OutdatedMarker
 {
     private const string File = "outdated";
-    private const int BytesMax = 4096;
+    private const string GroupsFile = "outdated-groups";
+    private const int BytesMax = 1 << 20;
 
     /// <exception cref="DiskException">The marker may be missing or incomplete.</exception>
     internal static void Write(IDisk disk, OutdatedDirectoryException verdict)
@@ -34,12 +36,46 @@ internal static class OutdatedMarker
     {
         if (disk.FileExists(File) && !Planted.VerdictForgotten)
         {
-            throw Encoding.UTF8.GetString(disk.ReadIfExists(File, BytesMax)).Split('\n') is [var id, var message, ""]
+            string rest = disk.FileExists(GroupsFile)
+                ? $" These groups have yet to be recovered: {Read(disk, GroupsFile)}."
+                : "";
+            throw Read(disk, File).Split('\n') is [var id, var message, ""]
             && ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong by)
-                ? new OutdatedDirectoryException(new NodeId(by), $"{message} This was detected at an earlier start.")
-                : OutdatedDirectoryException.Stale(self, "an earlier start was refused.");
+                ? new OutdatedDirectoryException(
+                    new NodeId(by),
+                    $"{message} This was detected at an earlier start.{rest}"
+                )
+                : OutdatedDirectoryException.Stale(self, $"an earlier start was refused.{rest}");
         }
     }
 
-    internal static void Delete(IDisk disk) => disk.DeleteRootFile(File);
+    /// <summary>Deletes the marker once each of the node's groups has been recovered since the verdict.</summary>
+    internal static void RecordRecovery(IDisk disk, IEnumerable<GroupId> all, IEnumerable<GroupId> recovered)
+    {
+        if (!disk.FileExists(File))
+        {
+            return;
+        }
+
+        IEnumerable<string> stale = disk.FileExists(GroupsFile)
+            ? Read(disk, GroupsFile).Split(", ")
+            : all.Select(static id => id.ToString());
+        string rest = string.Join(", ", stale.Except(recovered.Select(static id => id.ToString())));
+        if (rest.Length == 0)
+        {
+            Delete(disk);
+        }
+        else
+        {
+            disk.ReplaceRootFile(GroupsFile, Encoding.UTF8.GetBytes(rest));
+        }
+    }
+
+    internal static void Delete(IDisk disk)
+    {
+        disk.DeleteRootFile(GroupsFile);
+        disk.DeleteRootFile(File);
+    }
+
+    private static string Read(IDisk disk, string file) => Encoding.UTF8.GetString(disk.ReadIfExists(file, BytesMax));
 }

@@ -101,6 +101,18 @@ internal sealed class StartupHandshakeGate(Action<GroupId, Message> send)
         }
     }
 
+    /// <summary>Drops the objections of peers that are no longer dialed, and so could never withdraw them.</summary>
+    internal void OnLinksClosed(Predicate<NodeId> isClosed)
+    {
+        lock (_gate)
+        {
+            if (_contesting.RemoveWhere(isClosed) > 0)
+            {
+                OpenIfAllResponded_NeedsLock();
+            }
+        }
+    }
+
     /// <summary>Stops waiting because the timeout has expired.</summary>
     internal void OnTimeout()
     {

@@ -147,7 +147,7 @@ public static class ClusterRecovery
         // The removal marker is only a hint, so it can go first. A divergence marker must outlive a failed recovery.
         RemovalMarker.Delete(disk);
         log.MakeDurable(writes);
-        AcceptDirectory(disk);
+        RecoveredDirectory.Accept(disk, [.. all.Select(static own => own.State)], written);
         foreach (Survivor own in chosen)
         {
             // This state is now authoritative. With the marker in place, this node would wait to fetch a state from the
@@ -209,16 +209,9 @@ public static class ClusterRecovery
 
         RemovalMarker.Delete(disk);
         log.MakeDurable(writes);
-        AcceptDirectory(disk);
+        RecoveredDirectory.Accept(disk, [.. all.Select(static own => own.State)], written);
         log.Close();
         return [.. written];
-    }
-
-    // Call once the new epoch is durable. It separates a stale or copied directory from its former cluster.
-    private static void AcceptDirectory(IDisk disk)
-    {
-        OutdatedMarker.Delete(disk);
-        LastAddress.Record(disk, null);
     }
 
     internal static Epoch NextEpoch(Epoch latest, ulong? drawn) =>

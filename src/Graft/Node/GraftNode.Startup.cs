@@ -221,6 +221,7 @@ public sealed partial class GraftNode
             {
                 // The operator may have deleted only the identity and the data of a refused directory.
                 OutdatedMarker.Delete(seams.Disk);
+                DivergenceMarker.DeleteForLogs(seams.Disk);
             }
 
             var endpoint = new EndpointOptions

@@ -120,7 +120,7 @@ public sealed class RecoveryPlan
         Check(acceptsLoss);
         Epoch epoch = ClusterRecovery.NextEpoch(_latest, drawn: null);
         Dictionary<GroupId, SurvivorState> recovered = [];
-        List<(int, Action)> steps = [];
+        List<(int Disk, Action Write)> steps = [];
         foreach (IGrouping<int, Group> source in Groups.GroupBy(static group => group.Source.Disk))
         {
             var options = new RecoveryOptions
@@ -154,6 +154,13 @@ public sealed class RecoveryPlan
 
             void Follow() =>
                 ClusterRecovery.Follow(_disks[follower.Key], [.. follower.Select(copy => recovered[copy.State.Group])]);
+        }
+
+        // The plan covers the whole cluster, so a group that it skips on a survivor was deleted, lost or left.
+        foreach (int disk in steps.Select(static step => step.Disk).Distinct().ToArray())
+        {
+            int last = steps.FindLastIndex(step => step.Disk == disk);
+            steps[last] = (disk, steps[last].Write + (() => OutdatedMarker.Delete(_disks[disk])));
         }
 
         return steps;
