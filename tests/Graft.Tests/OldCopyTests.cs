@@ -143,7 +143,9 @@ public sealed class OldCopyTests
             await MemoryCluster.WriteAsync(world.Nodes["c"], "later");
             if (!world.Nodes["c"].Group().IsLeader)
             {
-                await world.Leader.Group().TransferLeadershipAsync(world.Nodes["c"].Id);
+                await world
+                    .Leader.Group()
+                    .TransferLeadershipAsync(world.Nodes["c"].Id, cancellation: CancellationToken.None);
             }
 
             world.Network.Heal("a", "c");
