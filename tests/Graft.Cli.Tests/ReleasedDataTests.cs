@@ -146,6 +146,40 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal(TimeSpan.FromSeconds(90), server.Database.Machine.ClusterSettings?[ClusterSetting.WriteTimeLimit]);
     }
 
+    [Theory]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/statements")]
+    public async Task A_session_survives_the_upgrade_and_is_valid_in_no_other_cluster(string release)
+    {
+        await ExtractAsync(release, "server");
+        string session = (await File.ReadAllTextAsync(PathOf("session"), Token)).Trim();
+        string token = (await File.ReadAllTextAsync(PathOf("root.token"), Token)).Trim();
+        await using GraftServer server = await StartAsync("data", PathOf("secret"));
+        await using GraftServer other = await StartAsync("other", secretFile: null);
+        string[] root = ["-c", $"{server.Address}", "--token-file", PathOf("root.token")];
+        string id = await QueryAsync("SELECT rowid FROM people WHERE name = 'Barbara'", root);
+        using var http = new HttpClient { Timeout = HangLimit.Duration };
+
+        Assert.Matches("^409", await InsertAsync(other, 1));
+        http.DefaultRequestHeaders.Authorization = new("Bearer", token);
+        Assert.Matches($"^200 .*\"last_insert_id\":{id},", await InsertAsync(server, 1));
+        Assert.True(await server.Node.Group().OpenSessionAsync(TimeSpan.FromHours(1)) > uint.MaxValue);
+        var outcome = new Uri($"http://{server.Address}/api/v1/outcome?session={session}&sequence=1");
+        Assert.Contains("\"applied\"", await http.GetStringAsync(outcome, Token), StringComparison.Ordinal);
+        Assert.Matches("^200", await InsertAsync(server, 2));
+
+        Assert.Equal("key 2", await QueryAsync("SELECT name FROM people WHERE name LIKE 'key %'", root));
+
+        async Task<string> InsertAsync(GraftServer target, int number)
+        {
+            using var body = new StringContent($"INSERT INTO people(name) VALUES ('key {number}')");
+            body.Headers.Add("Idempotency-Key", $"{session}/{number}");
+            var url = new Uri($"http://{target.Address}/db/execute");
+            using HttpResponseMessage response = await http.PostAsync(url, body, Token);
+            return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Token)}";
+        }
+    }
+
     /// <summary>The node's clock is set to the time of the recording, because changes expire.</summary>
     [Theory]
     [InlineData("0.3.0/effects")]

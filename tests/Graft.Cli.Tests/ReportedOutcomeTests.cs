@@ -104,7 +104,7 @@ public sealed class ReportedOutcomeTests : IDisposable
         }
 
         await ExpectAsync($"{session}/99", 6, "NOT applied");
-        await ExpectAsync("999999/1", 9, "no longer remembers");
+        await ExpectAsync("999999/1", 9, "999999 has expired");
         await ExpectAsync("17", 2, "SESSION/NUMBER");
 
         async Task ExpectAsync(string id, int code, string text)

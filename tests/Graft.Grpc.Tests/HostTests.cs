@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using System.Security.Claims;
 using System.Text.Encodings.Web;
+using Google.Protobuf;
 using Graft.Testing;
 using Grpc.Core;
 using Grpc.Health.V1;
@@ -54,6 +55,34 @@ public sealed class HostTests
             await stranger.WriteAsync("word"u8.ToArray(), cancellation: Bound)
         );
         Assert.Equal(RejectReason.Unauthorized, refused.Reason);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Another_user_can_neither_cancel_a_write_nor_read_its_result()
+    {
+        await using GrpcNode node = await GrpcNode.StartAsync(build: static services =>
+            services.AddAuthentication("test").AddScheme<AuthenticationSchemeOptions, OneToken>("test", null)
+        );
+        var owner = new CallOptions(new Metadata { { "authorization", "Bearer right" } }, cancellationToken: Bound);
+        ulong session = (await node.Group.OpenSessionAsync(new(), owner)).Session;
+        var lookup = new V1.ResolveRequest { Session = session, Number = 1 };
+
+        await Assert.ThrowsAsync<RpcException>(ResolveAsStrangerAsync);
+        await node.Group.WriteAsync(
+            new()
+            {
+                Command = ByteString.CopyFromUtf8("word"),
+                Session = session,
+                Number = 1,
+            },
+            owner
+        );
+
+        await Assert.ThrowsAsync<RpcException>(ResolveAsStrangerAsync);
+        Assert.True((await node.Group.ResolveAsync(lookup, owner)).Done);
+
+        async Task ResolveAsStrangerAsync() => await node.Group.ResolveAsync(lookup, cancellationToken: Bound);
     }
 
     [Fact]
@@ -161,7 +190,10 @@ public sealed class HostTests
             Task.FromResult(
                 Request.Headers.Authorization == "Bearer right"
                     ? AuthenticateResult.Success(
-                        new AuthenticationTicket(new ClaimsPrincipal(new ClaimsIdentity([], "test")), "test")
+                        new AuthenticationTicket(
+                            new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.Name, "ada")], "test")),
+                            "test"
+                        )
                     )
                     : AuthenticateResult.NoResult()
             );

@@ -115,7 +115,12 @@ public sealed class CrashLoopTests
             );
             Assert.Equal(RejectReason.Fenced, never.Reason);
             never = await Assert.ThrowsAsync<RejectedException>(async () =>
-                await world.Nodes["a"].Group().ResolveAsync(new WriteId(EntryId.Of(1, entry.Value), 0, 0))
+                await world
+                    .Nodes["a"]
+                    .Group()
+                    .ResolveAsync(
+                        new WriteId(EntryId.Of(1, entry.Value), 0, world.Nodes["a"].Group().Sessions.Origin.Value)
+                    )
             );
             Assert.Equal(RejectReason.Superseded, never.Reason);
             foreach (string name in deaths.Keys)

@@ -262,7 +262,11 @@ public sealed class RecoveryGapTests
             new WriteOptions { Session = session, Sequence = 1 },
             CancellationToken.None
         );
-        var write = new WriteId(new EntryId((await group.StatusAsync()).Term, written.Index), 0, 0);
+        var write = new WriteId(
+            new EntryId((await group.StatusAsync()).Term, written.Index),
+            0,
+            group.Sessions.Origin.Value
+        );
         await StopAllAsync(world);
         foreach (string other in others)
         {

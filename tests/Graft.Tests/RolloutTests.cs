@@ -35,6 +35,9 @@ public sealed class RolloutTests
                 MemoryCluster.WriteAsync(alone, "y")
             );
             Assert.Contains("3 of the 5 expected nodes", refused.Message, StringComparison.Ordinal);
+            await Assert.ThrowsAsync<RejectedException>(async () =>
+                await alone.Group().OpenSessionAsync(TimeSpan.FromHours(1))
+            );
             Assert.False((await alone.StatusAsync()).IsReady);
             await world.StopAsync("a");
             world.Configure = null;

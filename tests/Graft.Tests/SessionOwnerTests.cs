@@ -49,6 +49,10 @@ public sealed class SessionOwnerTests
             UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
                 await other.Group().ResolveAsync(lost.Write)
             );
+            await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+                await other.Group().ResolveAsync(new WriteId(lost.Write.Entry, 0, 0))
+            );
+            Assert.Equal(lost.Write, new WriteId(lost.Write.Entry, lost.Write.Session, lost.Write.Sequence));
             Assert.True(unknown.IsForgotten);
             Assert.Equal(leader.Group().Sessions.Origin.Value, lost.Write.Origin);
         });
@@ -77,6 +81,9 @@ public sealed class SessionOwnerTests
             await world.StartThreeAsync();
             ulong old = await world.Leader.Group().OpenSessionAsync(Hour);
             await WriteAsync(world.Leader, old);
+            GraftGroup mixed = world.Leader.Group();
+            var entry = new EntryId((await mixed.StatusAsync()).Term, new LogIndex(old + 1));
+            Assert.Equal(entry.Index, (await mixed.LookUpAsync(new WriteId(entry, 0, 0), Hour)).Index);
 
             link.HidesFragments = false;
             await RestartAsync(world, "a", "b", "c");
@@ -85,6 +92,45 @@ public sealed class SessionOwnerTests
             Assert.InRange(old, 1UL, 100UL);
             Assert.InRange(bound, BoundMin, JavaScriptMax);
             Assert.Equal("1:x", await WriteAsync(world.Leader, old));
+        });
+
+    [Fact]
+    public void The_first_session_has_an_owner_although_a_member_is_down() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            world.Configure = static (_, options) => options.JoinAs = MemberKind.Learner;
+            await world.StartAsync("d", "a");
+            world.Configure = null;
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            await MemoryCluster.WriteAsync(world.Leader, "x");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+
+            // Followers don't connect to a learner, so they must learn its features from its own connection.
+            Assert.True(new PeerFeatures(world.Disks["b"]).Supports(world.Nodes["d"].Id, WireFeatures.BoundSessions));
+            await world.StopAsync("d");
+            await world.StopAsync("c");
+            await RestartAsync(world, "a", "b");
+
+            Assert.InRange(await world.Leader.Group().OpenSessionAsync(Hour), BoundMin, JavaScriptMax);
+        });
+
+    [Fact]
+    public void The_rollback_of_a_peer_is_remembered() =>
+        MemoryCluster.Play(async world =>
+        {
+            var link = new SlowLink(world.World, megabits: 1000);
+            world.ChangeSeams = (_, seams) => seams with { Network = link.Around(seams.Network) };
+            await world.StartThreeAsync();
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            link.HidesFragments = true;
+            await RestartAsync(world, "c");
+
+            await world.StopAsync("c");
+            link.HidesFragments = false;
+            await RestartAsync(world, "a", "b");
+
+            Assert.InRange(await world.Leader.Group().OpenSessionAsync(Hour), 1UL, 100UL);
         });
 
     [Fact]

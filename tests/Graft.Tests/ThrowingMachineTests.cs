@@ -44,7 +44,12 @@ public sealed class ThrowingMachineTests
             }
 
             RejectedException never = await Assert.ThrowsAsync<RejectedException>(async () =>
-                await world.Nodes["a"].Group().ResolveAsync(new WriteId(EntryId.Of(1, entry.Value), 0, 0))
+                await world
+                    .Nodes["a"]
+                    .Group()
+                    .ResolveAsync(
+                        new WriteId(EntryId.Of(1, entry.Value), 0, world.Nodes["a"].Group().Sessions.Origin.Value)
+                    )
             );
             Assert.Equal(RejectReason.Superseded, never.Reason);
         });

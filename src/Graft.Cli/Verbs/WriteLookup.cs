@@ -55,17 +55,12 @@ internal static class WriteLookup
         {
             string message =
                 unknown.IsAnswerLost ? "the write was executed, but its result was too large to keep"
-                : unknown.IsForgotten ? "the cluster no longer remembers the write"
+                : unknown.IsForgotten ? "this cluster can't determine the outcome of the write"
                 : "the outcome of the write is still unknown";
             throw new FailureException(
                 new Failure(FailureCode.UnknownOutcome, message)
                 {
-                    Facts =
-                    [
-                        unknown.IsAnswerLost || unknown.IsForgotten
-                            ? "check the data before you send the write again"
-                            : unknown.Message,
-                    ],
+                    Facts = [unknown.IsAnswerLost ? "check the data before you send the write again" : unknown.Message],
                     Outcome = Outcome.Unknown,
                 }
             );

@@ -49,8 +49,8 @@ public sealed class UnknownOutcomeException(string message, WriteId write) : Gra
     /// <summary>Creates the error for an attempt to resolve a write whose session has expired.</summary>
     internal static UnknownOutcomeException OfExpiredSession(WriteId id) =>
         new(
-            $"Session {id.Session} has expired or was closed, so the outcome of the write can no longer be "
-                + "determined. Check the data before you retry.",
+            $"Session {id.Session} has expired, was closed, or belongs to another account or cluster, so the outcome "
+                + "of the write can no longer be determined here. Check the data before you retry.",
             id
         )
         {

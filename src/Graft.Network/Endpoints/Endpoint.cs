@@ -77,6 +77,9 @@ public sealed class Endpoint : IAsyncDisposable
     /// <summary>Returns whether this node is <see cref="WireFeatures.Provisional"/>. Invoked on any thread.</summary>
     internal Func<bool> IsProvisional { get; init; } = static () => false;
 
+    /// <summary>Receives the features of a node that has connected and takes part. Invoked on any thread.</summary>
+    internal Action<NodeId, ulong>? OnFeatures { get; init; }
+
     internal EndpointOptions Options { get; }
 
     internal INetwork Network { get; }

@@ -10,6 +10,7 @@ internal sealed class PeerReceiver
     private readonly IConnection _connection;
     private readonly MessageEnds _ends;
     private readonly PeerRecord _record;
+    private readonly ulong _features;
     private readonly List<PeerMessage> _decoded = [];
     private readonly Lock _gate = new();
     private readonly byte[] _pong = new byte[PongBody.Size];
@@ -17,6 +18,7 @@ internal sealed class PeerReceiver
 
     internal PeerReceiver(Endpoint endpoint, IConnection connection, Hello hello, PeerRecord peerRecord)
     {
+        _features = hello.Features;
         (_endpoint, _connection, _record) = (endpoint, connection, peerRecord);
         _record.HeardAt = AcceptedAt = endpoint.Time.GetTimestamp();
         _ends = new MessageEnds(hello.Cluster, hello.Node!.Value, endpoint.Options.Node, hello.Incarnation);
@@ -77,6 +79,8 @@ internal sealed class PeerReceiver
                 {
                     break;
                 }
+
+                _endpoint.OnFeatures?.Invoke(Node, _features);
             }
 
             switch (reader.Header.Type)

@@ -27,12 +27,6 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         {
             outcome = WriteOutcome.Unknown(UnknownOutcomeException.OfExpiredSession(write).Message);
         }
-        catch (RejectedException)
-            when (write is { Session: 0, Origin: 0 } && !cluster.Group.Sessions.HasMemberWithoutOrigins)
-        {
-            // No member issues such an ID, so it may come from the cluster that this one was restored from.
-            outcome = WriteOutcome.Unknown(UnknownOutcomeException.OfOtherOrigin(write).Message);
-        }
         catch (RejectedException rejected)
         {
             outcome = WriteOutcome.Rejected(rejected.Message);
@@ -112,7 +106,7 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
     private static WriteId ReadWrite(QueryParameters parameters)
     {
         const string Usage =
-            "specify entry=<term>.<index>, session=<id>&sequence=<number>, or both, as returned in the "
+            "specify entry=<term>.<index>&origin=<number> or session=<id>&sequence=<number>, as returned in the "
             + "X-Graft-Write header";
         EntryId entry = default;
         if (parameters.Find("entry") is { } text)
@@ -128,10 +122,7 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
         // write from ever being applied.
         (string? session, string? sequence) = (parameters.Find("session"), parameters.Find("sequence"));
         return (session is null) == (sequence is null) && (entry != default || session is not null)
-            ? new WriteId(entry, session is null ? 0 : ReadNumber(session), sequence is null ? 0 : ReadNumber(sequence))
-            {
-                Origin = ReadNumber(parameters.Find("origin") ?? "0"),
-            }
+            ? new WriteId(entry, ReadNumber(session ?? "0"), ReadNumber(sequence ?? parameters.Find("origin") ?? "0"))
             : throw new RequestRefusedException(Usage);
 
         static ulong ReadNumber(string text) =>

@@ -116,11 +116,11 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             );
         }
 
-        WriteOptions key = IdempotencyKey.OptionsOf(exchange, cluster.Group);
+        WriteOptions key = ReadKey(exchange, statements, isNew);
         if (found is not null)
         {
             // The commit would be discarded as a duplicate, so the statements' results must not be returned.
-            if (exchange.Parameters.Has(Commit) && await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
+            if (await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
             {
                 await found.RollbackAsync();
                 throw IdempotencyKey.RefuseRepetition(
@@ -137,13 +137,15 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
                 );
             }
 
+            // After an error, the key resolves as rejected, so no statement may remain for a later commit.
+            request = request with { AllOrNothing = request.AllOrNothing || key.Session != 0 };
             await ExecuteAsync(exchange, found, request, isOfQuery);
             return;
         }
 
         // The session stores only the result of a commit, and a retry would run the statements on the changed data. As
         // an ordinary write, the request gets its original response.
-        if (key.Session != 0 && exchange.Parameters.Has(Commit) && !exchange.Parameters.Has("readonly"))
+        if (key.Session != 0)
         {
             await data.ExecuteAtomicallyAsync(exchange, statements, isOfQuery);
             return;
@@ -164,6 +166,22 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             await begun.RollbackAsync();
             throw;
         }
+    }
+
+    // Only the key of a commit reaches the log. Any other would resolve as rejected, even after the commit.
+    private WriteOptions ReadKey(RequestContext exchange, IReadOnlyList<SqlStatement> statements, bool isNew)
+    {
+        bool commits = exchange.Parameters.Has(Commit);
+        return IdempotencyKey.KeepForWrite(exchange, MayWrite) && !commits
+            ? throw new RequestRefusedException(
+                $"the request wasn't run, because only the commit of a transaction can have an {IdempotencyKey.Header}"
+                    + "; omit the header, and send it with the commit"
+            )
+            : IdempotencyKey.OptionsOf(exchange, cluster.Group);
+
+        bool MayWrite() => isNew ? !exchange.Parameters.Has("readonly") && HasWrite() : commits || HasWrite();
+
+        bool HasWrite() => statements.Any(each => KeyedSql.MayWrite(each.ToUtf8(), followsWrites: !isNew));
     }
 
     private async Task ExecuteAsync(

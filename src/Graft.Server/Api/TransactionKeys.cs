@@ -1,8 +1,8 @@
 namespace Graft.Server;
 
 /// <summary>
-/// Remembers the idempotency keys of recent requests inside this node's open transactions. Such a request has no log
-/// entry, and its transaction doesn't outlive the process. Thread-safe.
+/// Remembers the idempotency keys of recent requests that run statements in an open transaction and then commit it.
+/// A retry can arrive before the commit has put the key into the log. Thread-safe.
 /// </summary>
 internal sealed class TransactionKeys
 {

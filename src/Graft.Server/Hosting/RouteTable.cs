@@ -24,7 +24,7 @@ internal static class RouteTable
             ),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster, claims).Routes,
-            .. new LibsqlApi(services.Hrana, cluster, files).Routes,
+            .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
             .. EmbeddedReplicas.Routes,
             .. parts.ApiRoutes(cluster, services.Vitals),
             .. parts.Routes(cluster),

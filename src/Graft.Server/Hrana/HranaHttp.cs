@@ -91,7 +91,11 @@ internal sealed class HranaHttp(
             var client = HranaClient.Of(exchange);
             using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
             HranaRequest request = HranaJsonReader.ReadSingle(body, kind, lease);
-            await claims.ClaimAsync(exchange);
+            if (IdempotencyKey.KeepForWrite(exchange, () => request.MayWrite(hasState: false)))
+            {
+                await claims.ClaimAsync(exchange);
+            }
+
             cluster.SetServedBy(exchange);
             await using (var stream = new HttpStream(resources, client))
             {
@@ -133,9 +137,10 @@ internal sealed class HranaHttp(
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
-            if (IdempotencyKey.IsIn(exchange))
+            bool hasState = IdempotencyKey.IsIn(exchange) && !IsStateless(pipeline.Baton, client);
+            if (IdempotencyKey.KeepForWrite(exchange, () => pipeline.Requests.Any(each => each.MayWrite(hasState))))
             {
-                if (!IsStateless(pipeline.Baton, client))
+                if (hasState)
                 {
                     throw new HranaException(
                         HranaException.Malformed,

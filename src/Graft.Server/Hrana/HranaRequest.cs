@@ -44,6 +44,17 @@ internal sealed record HranaRequest(HranaKind Kind)
 
     /// <summary>The steps of a batch.</summary>
     internal IReadOnlyList<HranaStep> Steps { get; init; } = [];
+
+    /// <summary>Returns whether repeating the request could change data.</summary>
+    /// <param name="hasState">
+    /// Whether earlier pipelines may have left writes or stored texts. If not, each text is checked where it is stored.
+    /// </param>
+    internal bool MayWrite(bool hasState) =>
+        Kind is not (HranaKind.Describe or HranaKind.CloseSql)
+        && Steps
+            .Select(static step => step.Statement.Text)
+            .Append(Statement?.Text ?? Text)
+            .Any(text => text.Sql is { } sql ? KeyedSql.MayWrite(sql.Span, hasState) : hasState && text.Id is not null);
 }
 
 /// <summary>A SQL text, given either inline or by the ID from an earlier <c>store_sql</c> request.</summary>

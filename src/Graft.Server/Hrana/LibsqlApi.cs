@@ -12,7 +12,8 @@ namespace Graft.Server;
 /// <param name="resources">Opens connections.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
 /// <param name="files">Writes dumps.</param>
-internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, FileApi files)
+/// <param name="claims">Refuses repeated idempotency keys.</param>
+internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, FileApi files, KeyClaims claims)
 {
     // DBeaver's driver requests /version without credentials, and expects a name, a version number and further text.
     private static readonly string Version =
@@ -22,7 +23,12 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
 
     internal IEnumerable<Route> Routes =>
         [
-            new Route("/", RequiredPermission.Login) { Selects = DatabaseSelection.Default, Post = RunAsync },
+            new Route("/", RequiredPermission.Login)
+            {
+                Selects = DatabaseSelection.Default,
+                Keys = KeyHandling.ByHandler,
+                Post = RunAsync,
+            },
             new Route("/dump", RequiredPermission.ReadingAll)
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,
@@ -60,6 +66,12 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         try
         {
             steps = Plan(HranaJsonReader.ReadStatements(await exchange.ReadBodyAsync(), request));
+            var batch = new HranaRequest(HranaKind.Batch) { Steps = steps };
+            if (IdempotencyKey.KeepForWrite(exchange, () => batch.MayWrite(hasState: false)))
+            {
+                await claims.ClaimAsync(exchange);
+            }
+
             connection = resources.Open(client, response);
             (connection.IsClosing, connection.MayClose) = (true, true);
         }

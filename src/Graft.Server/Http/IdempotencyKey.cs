@@ -11,6 +11,17 @@ internal static class IdempotencyKey
 
     internal static bool IsIn(RequestContext exchange) => exchange.Request.Headers.ContainsKey(Header);
 
+    /// <summary>Removes the key of a SQL request that only reads, and returns whether a key remains.</summary>
+    internal static bool KeepForWrite(RequestContext exchange, Func<bool> mayWrite)
+    {
+        if (IsIn(exchange) && (exchange.Caller.Lacks(RequiredPermission.Writing) is not null || !mayWrite()))
+        {
+            exchange.Request.Headers.Remove(Header);
+        }
+
+        return IsIn(exchange);
+    }
+
     /// <summary>Returns the options for a request's write: its timeout, and its key if it has one.</summary>
     /// <exception cref="RequestRefusedException">The key is malformed.</exception>
     /// <exception cref="RejectedException">The key belongs to another account or cluster.</exception>

@@ -157,12 +157,6 @@ internal sealed partial class GroupActor
 
     internal WriteOrigin Origin => _intake.Origin;
 
-    /// <summary>Whether a member is known to run a release whose write IDs have no origin.</summary>
-    internal bool HasMemberWithoutOrigins =>
-        View
-            .Membership.Members.ToArray()
-            .Any(member => _services.Peers.Supports(member.Id, WireFeatures.BoundSessions) == false);
-
     /// <summary>Proposes that all nodes skip the entry at which this group is halted.</summary>
     internal ValueTask<WriteResult> SkipAsync(LogIndex entry, TimeSpan timeout, CancellationToken cancellation) =>
         WriteAsync(

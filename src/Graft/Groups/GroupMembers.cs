@@ -409,7 +409,7 @@ internal sealed class GroupMembers(
     {
         foreach ((EntryId change, TaskCompletionSource<LogIndex> done) in _changes)
         {
-            var write = new WriteId(change, 0, 0) { Origin = origin.Value };
+            var write = new WriteId(change, 0, origin.Value);
             done.TrySetException(new UnknownOutcomeException(describe(change), write));
         }
 

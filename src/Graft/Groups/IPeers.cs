@@ -50,7 +50,7 @@ internal interface IPeers
 
     /// <summary>
     /// Returns whether a node announced one of the <see cref="WireFeatures"/> in its last handshake, or null if this
-    /// process has never reached the node.
+    /// node has never been connected to it.
     /// </summary>
     bool? Supports(NodeId node, ulong feature) => null;
 

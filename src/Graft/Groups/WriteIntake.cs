@@ -92,9 +92,9 @@ internal sealed class WriteIntake : IResumingGroup
         }
 
         TimeSpan timeout = options.Timeout > TimeSpan.Zero ? options.Timeout : _settings.DefaultTimeout;
-        if (form == WriteForm.Command && LacksVoters && (_commands as ISetupGate)?.IsSetup(command) != true)
+        if (LacksVoters && AwaitsVoters(form, command, options))
         {
-            return WriteOnceFormedAsync(command, options, _services.Clock.Now + timeout, hops, cancellation);
+            return WriteOnceFormedAsync(form, command, options, _services.Clock.Now + timeout, hops, cancellation);
         }
 
         if (Interlocked.Add(ref _queuedBytes, command.Length + 1) > _settings.QueuedBytesMax)
@@ -122,7 +122,14 @@ internal sealed class WriteIntake : IResumingGroup
     /// <summary>Whether a new cluster is still waiting for a majority of its expected voters.</summary>
     internal bool LacksVoters => _settings.Formation?.Admits(_view.Now.Membership) == false;
 
+    // A client's session would get no owner yet (SessionBinding). The nodes need their own sessions for the setup.
+    private bool AwaitsVoters(WriteForm form, ReadOnlyMemory<byte> command, in WriteOptions options) =>
+        form == WriteForm.OpenSession
+            ? options.Sequence != 0 && options.Sequence != Origin.Nodes
+            : form == WriteForm.Command && (_commands as ISetupGate)?.IsSetup(command) != true;
+
     private async ValueTask<WriteResult> WriteOnceFormedAsync(
+        WriteForm form,
         ReadOnlyMemory<byte> command,
         WriteOptions options,
         Instant deadline,
@@ -144,7 +151,7 @@ internal sealed class WriteIntake : IResumingGroup
         }
 
         options = options with { Timeout = WaitTime.Clamp(deadline - _services.Clock.Now) };
-        return await WriteAsync(WriteForm.Command, command, options, cancellation, hops);
+        return await WriteAsync(form, command, options, cancellation, hops);
     }
 
     private void Offer(PendingWrite write, Instant now)

@@ -25,7 +25,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     private readonly DirectoryVerdicts _verdicts;
     private readonly ulong _start;
     private readonly SortedDictionary<NodeId, TimeSpan> _timeouts = [];
-    private readonly ConcurrentDictionary<NodeId, ulong> _features = new();
+    private readonly PeerFeatures _features;
     private long _shortestTimeout = long.MaxValue;
     private Task? _disposed;
     private ulong _announcedEpoch;
@@ -43,9 +43,11 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     {
         (_runtime, _options, _faulted, _guard, _start) = (runtime, options, faulted, guard, runtime.StartNumber);
         _startupGate = new StartupHandshakeGate((group, message) => LinkTo(message.To).Send(group, message, default));
+        _features = new PeerFeatures(runtime.Disk);
         _endpoint = new Endpoint(options, network, runtime.Clock.Time, random, this)
         {
             FindAddress = AddressOf,
+            OnFeatures = _features.Record,
             IsProvisional = () => !_startupGate.HasPassed,
             AcknowledgesPing = peer => runtime.QuiescedPeers?.RenewsPromises(peer) ?? true,
         };
@@ -300,8 +302,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         }
     }
 
-    bool? IPeers.Supports(NodeId node, ulong feature) =>
-        _features.TryGetValue(node, out ulong features) ? (features & feature) != 0 : null;
+    bool? IPeers.Supports(NodeId node, ulong feature) => _features.Supports(node, feature);
 
     LinkStatus? IPeers.LinkOf(NodeId node) => _endpoint.FindPeer(node)?.Status;
 
@@ -432,7 +433,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     {
         _conflicts.End(node);
         _verdicts.OnAccepted(welcome);
-        _features[node] = welcome.Features;
+        _features.Record(node, welcome.Features);
         RecordTimeout(node, welcome.ElectionTimeout);
         _startupGate.OnResponded(node);
         _runtime.Events?.LinkUp(node);

@@ -7,9 +7,6 @@ internal readonly struct GroupSessions(GroupActor actor)
 {
     internal WriteOrigin Origin => actor.Origin;
 
-    /// <inheritdoc cref="GroupActor.HasMemberWithoutOrigins"/>
-    internal bool HasMemberWithoutOrigins => actor.HasMemberWithoutOrigins;
-
     /// <summary>Opens a session that only the given account may use.</summary>
     internal ValueTask<ulong> OpenForAsync(string? account, TimeSpan lifetime) =>
         OpenAsync(Origin.OwnerOf(account), lifetime);

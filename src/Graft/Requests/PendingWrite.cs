@@ -93,7 +93,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
     internal WriteId Id =>
         Options.Session != 0 ? new WriteId(Entry, Options.Session, Options.Sequence)
-        : Entry != EntryId.Zero ? new WriteId(Entry, 0, 0) { Origin = _pool.Origin }
+        : Entry != EntryId.Zero ? new WriteId(Entry, 0, _pool.Origin)
         : default;
 
     internal ValueTask<WriteResult> Task => new(this, _source.Version);

@@ -60,7 +60,7 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
                 string second = await SendSampleAsync(route, method, key);
 
                 string report = $"{method} {route.Path}: {first}, then {second}";
-                Assert.True(first[0] == '2' || route is { Keys: KeyHandling.Claimed, Path: not "/" }, report);
+                Assert.True(first[0] == '2' || route.Keys == KeyHandling.Claimed, report);
                 Assert.False(first.Contains(Repeated, StringComparison.Ordinal), report);
                 Assert.True(
                     (second == first && first[0] == '2') || second.Contains(Repeated, StringComparison.Ordinal),
@@ -92,17 +92,54 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
     }
 
     [Fact]
-    public async Task A_request_in_an_open_transaction_runs_once()
+    public async Task A_transaction_commits_no_statement_whose_key_resolves_as_rejected()
     {
-        (string key, string transaction) = ($"{await OpenAsync("root")}/1", await BeginAsync());
+        (ulong session, string transaction) = (await OpenAsync("root"), await BeginAsync());
+        (string key, string path) = ($"{session}/1", $"POST /db/execute?tx={transaction}");
 
-        await AskAsync($"POST /db/execute?tx={transaction}", Insert, key);
-        string second = await AskAsync($"POST /db/execute?tx={transaction}", Insert, key);
-        await AskAsync($"POST /api/v1/transactions/commit?tx={transaction}");
+        Assert.Matches("^400 .*with the commit", await AskAsync("POST /db/execute?tx=begin", Insert, key));
+        Assert.Matches("^400 .*with the commit", await AskAsync(path, Insert, key));
+        Assert.Matches("^200 .*error", await AskAsync($"{path}&commit", $"[\"{Sql}\",\"DELETE FROM absent\"]", key));
+        Assert.Matches($"^409 .*{Repeated}", await AskAsync($"{path}&commit", Insert, key));
+        Assert.Matches("^200", await AskAsync($"POST /api/v1/transactions/commit?tx={transaction}"));
 
-        Assert.Matches($"^409 .*{Repeated}", second);
-        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
+        Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=1"));
+        Assert.Contains("[[0]]", await CountAsync(), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("root")]
+    [InlineData("reader")]
+    public async Task A_read_ignores_its_key(string user)
+    {
+        await cluster.SetAsync("reader", "read");
+        _tokens["reader"] = await cluster.AddTokenAsync("reader");
+        string key = $"{await OpenAsync("root")}/1";
+        string transaction = (await AskAsync("POST /api/v1/transactions", user: user)).Split('"')[3];
+        (string Path, string Body)[] reads =
+        [
+            ("/", $$"""{"statements":["BEGIN","PRAGMA table_info(t)","{{Sql}}","COMMIT"]}"""),
+            ("/v1/execute", Step),
+            ("/v2/pipeline", Pipeline),
+            ("/v3/cursor", Batch),
+            ("/db/query?tx=begin&commit", Insert),
+            ($"/db/query?tx={transaction}", Insert),
+        ];
+
+        foreach ((string path, string body) in reads.Concat(reads))
+        {
+            string query = body.Replace(Sql, "SELECT 4000 + 711", StringComparison.Ordinal);
+            Assert.Matches("(?s)^200 .*4711", await AskAsync($"POST {path}", query, key, user));
+        }
+    }
+
+    [Theory]
+    [InlineData("SELECT 1; DELETE FROM t")]
+    [InlineData("WITH a AS (SELECT 1) DELETE FROM t")]
+    [InlineData("PRAGMA user_version(3)")]
+    [InlineData("COMMIT")]
+    public void A_write_is_not_taken_for_a_read(string sql) =>
+        Assert.True(KeyedSql.MayWrite(Encoding.UTF8.GetBytes(sql), followsWrites: true));
 
     [Fact]
     public async Task A_second_run_of_a_committed_transaction_returns_no_results()
@@ -120,7 +157,7 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
         string begun = await AskAsync("POST /v2/pipeline", Pipeline.Replace(Sql, "BEGIN", StringComparison.Ordinal));
         string baton = begun.Split("\"baton\":")[1].Split('"')[1];
 
-        string refused = await AskAsync("POST /v2/pipeline", $$"""{"baton":"{{baton}}","requests":[]}""", key);
+        string refused = await AskAsync("POST /v2/pipeline", $$"""{"baton":"{{baton}}",{{Pipeline[1..]}}""", key);
 
         Assert.Matches("^400 .*stream that has state", refused);
     }

@@ -74,6 +74,21 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
         }
     }
 
+    [Fact]
+    public async Task The_operations_that_honor_an_idempotency_key_declare_it()
+    {
+        JsonNode paths = (await ReadAsync())["paths"]!;
+
+        Assert.Empty(
+            from route in cluster.First.Server.Routes
+            from method in (string[])["post", "delete"]
+            let operation = paths[route.Path]?[method]?.ToJsonString()
+            let ignoresKey = route.Keys == KeyHandling.Harmless || route.PostReads
+            where operation?.Contains("parameters/IdempotencyKey", StringComparison.Ordinal) == ignoresKey
+            select $"{method} {route.Path}"
+        );
+    }
+
     private static string PermissionFor(RequiredPermission needs) =>
         needs switch
         {

@@ -226,7 +226,8 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
         );
         JsonNode json = JsonNode.Parse(response[4..])!;
         GroupStatus status = await server.Server.Node.Group().StatusAsync();
-        return ($"entry={status.Term.Value}.{json["raft_index"]}", json);
+        ulong origin = server.Server.Node.Group().Sessions.Origin.Value;
+        return ($"entry={status.Term.Value}.{json["raft_index"]}&origin={origin}", json);
     }
 
     private static async Task<JsonNode> ResolveAsync(SqliteServer server, string id, params (string, string)[] headers)
