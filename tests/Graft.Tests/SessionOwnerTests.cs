@@ -142,7 +142,7 @@ public sealed class SessionOwnerTests
             await WriteAsync(world.Leader, first);
             foreach (GraftNode node in world.Nodes.Values)
             {
-                await node.Group().WaitAsync();
+                await node.Group().WaitAsync(cancellation: CancellationToken.None);
                 await node.Group().TakeSnapshotAsync();
             }
 
