@@ -27,6 +27,21 @@ public sealed class ForceRemoveTests : IDisposable
     }
 
     [Fact]
+    public async Task Doctor_reports_an_outdated_directory_until_it_is_recovered()
+    {
+        string[] lost = CreateSurvivors();
+        string[] doctor = ["doctor", "--json", "--data", PathOf("a")];
+        OutdatedMarker.Write(new FileDisk(PathOf("a")), OutdatedDirectoryException.Stale(new NodeId(7), "Evidence."));
+
+        TestTerminal marked = await new TestTerminal().ExpectAsync(8, doctor);
+        await new TestTerminal().ExpectAsync(0, Command(lost));
+        TestTerminal recovered = await new TestTerminal().ExpectAsync(0, doctor);
+
+        Assert.Contains("outdated: Evidence.", marked.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("outdated", recovered.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_incomplete_recovery_is_reported_and_can_be_run_again()
     {
         string[] lost = CreateSurvivors();

@@ -31,6 +31,16 @@ internal static class DirectoryChecks
             verdict.Explanation,
             verdict.State == LogState.Damaged ? $"graft log verify {directory}" : ""
         );
+        if (DataDirectory.Read(directory, disk => OutdatedMarker.Find(disk, identity.Node ?? default)) is { } refusal)
+        {
+            checks.Add(
+                CheckLevel.Fail,
+                $"{directory} is marked as outdated, so its node can't start",
+                refusal.Message,
+                "graft help replace-a-machine"
+            );
+        }
+
         AddFileSystem(checks, directory);
     }
 

@@ -16,4 +16,7 @@ internal enum NodeEndKind
 
     /// <summary>The node hit a fatal error.</summary>
     Failed,
+
+    /// <summary>A peer refused the node's data directory as stale or copied.</summary>
+    Outdated,
 }

@@ -143,9 +143,12 @@ internal sealed class NodeHost : IAsyncDisposable
 
         if (first == node.Failed)
         {
-            return await node.Failed is { } failure
-                ? new NodeEnd(NodeEndKind.Failed, failure.Message)
-                : new NodeEnd(NodeEndKind.Removed, "");
+            return await node.Failed switch
+            {
+                null => new NodeEnd(NodeEndKind.Removed, ""),
+                OutdatedDirectoryException verdict => new NodeEnd(NodeEndKind.Outdated, verdict.Message),
+                { } failure => new NodeEnd(NodeEndKind.Failed, failure.Message),
+            };
         }
 
         return new NodeEnd(NodeEndKind.Stopped, "");

@@ -149,6 +149,9 @@ internal static class ServedNode
                         Facts = [end.Message],
                     }
                 );
+            case NodeEndKind.Outdated:
+                // Keep the exit code that earlier releases use for every failure after startup.
+                throw Outdated(FailureCode.Error, data, end.Message);
             case NodeEndKind.Removed:
                 await PrintAsync(run, "NodeRemoved", $"removed from the cluster; {data} was kept and can be deleted");
                 break;
@@ -189,12 +192,7 @@ internal static class ServedNode
         }
         catch (OutdatedDirectoryException exception)
         {
-            throw Failed(
-                FailureCode.Refused,
-                $"{start.DataDirectory} is an outdated copy of this node's data",
-                exception,
-                "graft help replace-a-machine"
-            );
+            throw Outdated(FailureCode.Refused, start.DataDirectory!, ExceptionText.Of(exception));
         }
         catch (StorageRefusedException exception)
         {
@@ -228,6 +226,15 @@ internal static class ServedNode
 
     private static FailureException Failed(FailureCode code, string message, Exception cause, params string[] hints) =>
         new(new Failure(code, message) { Facts = [ExceptionText.Of(cause)], Hints = [.. hints] });
+
+    private static FailureException Outdated(FailureCode code, string data, string verdict) =>
+        new(
+            new Failure(code, $"{data} is an outdated copy of this node's data")
+            {
+                Facts = [verdict],
+                Hints = ["graft help replace-a-machine"],
+            }
+        );
 
     // Reports a missing quorum early, so that an operator or script that starts the other members next can continue.
     private static async Task ReportReadyAsync(Invocation run, NodeHost node, CancellationToken stop)

@@ -34,19 +34,28 @@ internal static class OutdatedMarker
     /// <exception cref="OutdatedDirectoryException">The directory is marked.</exception>
     internal static void ThrowIfPresent(IDisk disk, NodeId self)
     {
-        if (disk.FileExists(File) && !Planted.VerdictForgotten)
+        if (Find(disk, self) is { } verdict && !Planted.VerdictForgotten)
         {
-            string rest = disk.FileExists(GroupsFile)
-                ? $" These groups have yet to be recovered: {Read(disk, GroupsFile)}."
-                : "";
-            throw Read(disk, File).Split('\n') is [var id, var message, ""]
-            && ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong by)
-                ? new OutdatedDirectoryException(
-                    new NodeId(by),
-                    $"{message} This was detected at an earlier start.{rest}"
-                )
-                : OutdatedDirectoryException.Stale(self, $"an earlier start was refused.{rest}");
+            throw verdict;
         }
+    }
+
+    /// <summary>Returns the stored verdict, or null if the directory isn't marked.</summary>
+    internal static OutdatedDirectoryException? Find(IDisk disk, NodeId self)
+    {
+        if (!disk.FileExists(File))
+        {
+            return null;
+        }
+
+        string rest = disk.FileExists(GroupsFile)
+            ? $" These groups have yet to be recovered: {Read(disk, GroupsFile)}."
+            : "";
+        return
+            Read(disk, File).Split('\n') is [var id, var message, ""]
+            && ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong by)
+            ? new OutdatedDirectoryException(new NodeId(by), $"{message} This was detected at an earlier start.{rest}")
+            : OutdatedDirectoryException.Stale(self, $"an earlier start was refused.{rest}");
     }
 
     /// <summary>Deletes the marker once each of the node's groups has been recovered since the verdict.</summary>
