@@ -76,6 +76,42 @@ public sealed class CopiedDirectoryTests
             await AssertRefusedAsync(world);
         });
 
+    [Theory]
+    [InlineData("production", "staging")]
+    [InlineData("production", null)]
+    [InlineData(null, "staging")]
+    public void A_copy_with_another_secret_finds_its_original(string? original, string? copy) =>
+        MemoryCluster.Play(async world =>
+        {
+            UseSecret(world, original);
+            await world.StartAsync("a");
+            await world.World.DelayAsync(SettleTime);
+            world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks["a"]);
+            UseSecret(world, copy);
+
+            await AssertRefusedAsync(world);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_moves_although_a_node_with_another_secret_has_its_old_address(bool isSameCluster) =>
+        MemoryCluster.Play(async world =>
+        {
+            await CopyAsync(world);
+            await world.StopAsync("b");
+            await world.StopAsync("c");
+            world.Disks["b"] = isSameCluster ? world.Disks["c"] : new();
+            UseSecret(world, "other");
+            await world.StartAsync("b");
+            UseSecret(world, null);
+
+            GraftNode moved = await world.StartAsync("copy");
+
+            await world.World.DelayAsync(SettleTime);
+            Assert.Equal("1:moved", await MemoryCluster.WriteAsync(moved, "moved"));
+        });
+
     [Fact]
     public void A_copy_cannot_forward_requests() =>
         MemoryCluster.Play(async world =>
@@ -287,6 +323,21 @@ public sealed class CopiedDirectoryTests
             )
         );
         return refused.Refusal.Code;
+    }
+
+    // Applies to the nodes that start from now on.
+    private static void UseSecret(MemoryCluster world, string? secret)
+    {
+        SecretGuard? guard = null;
+        if (secret is not null)
+        {
+            string path = Path.GetTempFileName();
+            File.WriteAllText(path, secret.PadRight(64, '0'));
+            guard = new SecretGuard(path);
+            File.Delete(path);
+        }
+
+        world.ChangeSeams = (_, seams) => seams with { Guard = guard };
     }
 
     private static void Redirect(MemoryCluster world, Func<string, string, string> resolve) =>

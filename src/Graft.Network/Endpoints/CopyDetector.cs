@@ -17,8 +17,20 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
     // When each process first asked for a peer connection while another process may have had its ID.
     private readonly Dictionary<(NodeId, NodeInstance), long> _claims = [];
 
-    /// <summary>Returns the response of a node of this cluster at an address, or null if it isn't there.</summary>
-    internal static async Task<Welcome?> ProbeAsync(
+    /// <summary>Returns whether a process with this node's identity is running at an address.</summary>
+    internal static async Task<bool> IsOriginalAtAsync(
+        Endpoint endpoint,
+        NodeAddress address,
+        CancellationToken cancellation
+    )
+    {
+        (Welcome? found, RefusalCode? code) = await ProbeAsync(endpoint, endpoint.Options.Node, address, cancellation);
+
+        // Both sides check the node and the cluster before the credentials, so only the original gets this far.
+        return code == RefusalCode.Unauthorized || (found is not null && !IsProvisional(found.Features));
+    }
+
+    private static async Task<(Welcome? Found, RefusalCode? Refusal)> ProbeAsync(
         Endpoint endpoint,
         NodeId node,
         NodeAddress address,
@@ -32,19 +44,24 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
         {
             // Connect as a client, so that the probe leaves no record and causes no probe in return.
             await using CallConnection connection = await CallConnection.OpenAsync(
-                new CallConnectionOptions { Credential = endpoint.Host.Credential },
+                new CallConnectionOptions
+                {
+                    Cluster = endpoint.Host.Cluster,
+                    Expected = node,
+                    Credential = endpoint.Host.Credential,
+                },
                 endpoint.Network,
                 address,
                 endpoint.Time,
                 either.Token
             );
             Welcome found = connection.Server;
-            return found.Node == node && found.Cluster == endpoint.Host.Cluster ? found : null;
+            return (found.Cluster == endpoint.Host.Cluster ? found : null, null);
         }
         catch (Exception failure) when (ConnectionFaults.Is(failure))
         {
             cancellation.ThrowIfCancellationRequested();
-            return null;
+            return (null, (failure as HelloRefusedException)?.Refusal.Code);
         }
     }
 
@@ -120,7 +137,7 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
     private async Task<NodeInstance?> FindOtherAsync(NodeId node, NodeInstance sender, NodeAddress address)
     {
         if (
-            await ProbeAsync(endpoint, node, address, endpoint.Stopping) is { } found
+            await ProbeAsync(endpoint, node, address, endpoint.Stopping) is ({ } found, _)
             && NodeInstance.Of(found).DiffersFrom(sender)
         )
         {

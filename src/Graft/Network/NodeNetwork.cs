@@ -84,8 +84,7 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
         if (LastAddress.Find(_runtime.Disk, _runtime) is { } last && last != (_options.Advertised ?? _options.Listen))
         {
             _hasMoved = true;
-            Welcome? found = await CopyDetector.ProbeAsync(_endpoint, self, last, cancellation);
-            if (found is not null && !CopyDetector.IsProvisional(found.Features))
+            if (await CopyDetector.IsOriginalAtAsync(_endpoint, last, cancellation))
             {
                 var verdict = OutdatedDirectoryException.Copied(self, $"{self} was already running at {last}.");
                 _verdicts.Fail(verdict);
