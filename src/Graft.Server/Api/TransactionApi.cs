@@ -10,7 +10,7 @@ namespace Graft.Server;
 /// Interactive transactions, which stay open across requests: <c>/api/v1/transactions</c>, and <c>/db/…</c> with the
 /// <c>tx</c> parameter.
 /// </summary>
-internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster, DataApi data)
+internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster, DataApi data, TransactionKeys keys)
 {
     private const string Parameter = "tx";
 
@@ -27,8 +27,6 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
 
     // The savepoint that wraps the statements of an all-or-nothing request.
     private const string Savepoint = "_graft_request";
-
-    private readonly TransactionKeys _keys = new();
 
     /// <summary>Begins a transaction.</summary>
     internal async Task BeginAsync(RequestContext exchange)
@@ -120,7 +118,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         if (found is not null)
         {
             // The commit would be discarded as a duplicate, so the statements' results must not be returned.
-            if (await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
+            if (exchange.Parameters.Has(Commit) && await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
             {
                 await found.RollbackAsync();
                 throw IdempotencyKey.RefuseRepetition(
@@ -129,7 +127,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
                 );
             }
 
-            if (key.Session != 0 && !_keys.TryAdd(found.Id, key))
+            if (key.Session != 0 && !keys.TryAdd(found.Id, key))
             {
                 throw IdempotencyKey.RefuseRepetition(
                     exchange,
@@ -137,15 +135,13 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
                 );
             }
 
-            // After an error, the key resolves as rejected, so no statement may remain for a later commit.
-            request = request with { AllOrNothing = request.AllOrNothing || key.Session != 0 };
             await ExecuteAsync(exchange, found, request, isOfQuery);
             return;
         }
 
         // The session stores only the result of a commit, and a retry would run the statements on the changed data. As
         // an ordinary write, the request gets its original response.
-        if (key.Session != 0)
+        if (key.Session != 0 && exchange.Parameters.Has(Commit))
         {
             await data.ExecuteAtomicallyAsync(exchange, statements, isOfQuery);
             return;
@@ -154,6 +150,11 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         SqlTransaction begun = await database
             .Named(exchange.Parameters.Find("database"))
             .BeginAsync(OptionsOf(exchange), exchange.Aborted);
+        if (key.Session != 0)
+        {
+            _ = keys.TryAdd(begun.Id, key);
+        }
+
         exchange.SetHeader(NameHeader, NameOf(begun));
         try
         {
@@ -168,16 +169,11 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         }
     }
 
-    // Only the key of a commit reaches the log. Any other would resolve as rejected, even after the commit.
     private WriteOptions ReadKey(RequestContext exchange, IReadOnlyList<SqlStatement> statements, bool isNew)
     {
         bool commits = exchange.Parameters.Has(Commit);
-        return IdempotencyKey.KeepForWrite(exchange, MayWrite) && !commits
-            ? throw new RequestRefusedException(
-                $"the request wasn't run, because only the commit of a transaction can have an {IdempotencyKey.Header}"
-                    + "; omit the header, and send it with the commit"
-            )
-            : IdempotencyKey.OptionsOf(exchange, cluster.Group);
+        _ = IdempotencyKey.KeepForWrite(exchange, MayWrite);
+        return IdempotencyKey.OptionsOf(exchange, cluster.Group);
 
         bool MayWrite() => isNew ? !exchange.Parameters.Has("readonly") && HasWrite() : commits || HasWrite();
 
@@ -257,10 +253,12 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
 
     private ValueTask<LogIndex> CommitAsync(RequestContext exchange, SqlTransaction transaction)
     {
+        WriteOptions key = IdempotencyKey.OptionsOf(exchange, cluster.Group);
+        keys.MarkCommit(key);
         ValueTask<LogIndex> begun;
         using (InlineWork.GatherIfServing())
         {
-            begun = transaction.CommitAsync(IdempotencyKey.OptionsOf(exchange, cluster.Group), exchange.Aborted);
+            begun = transaction.CommitAsync(key, exchange.Aborted);
         }
 
         return begun;

@@ -12,7 +12,7 @@ internal static class RouteTable
     internal static Route[] Create(ApiServices services, ConsoleParts console, ServerParts parts)
     {
         ClusterView cluster = services.Cluster;
-        var transactions = new TransactionApi(services.Database, cluster, services.Data);
+        var transactions = new TransactionApi(services.Database, cluster, services.Data, services.Data.Keys);
         var claims = new KeyClaims(cluster, services.Database);
         var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.Application);
         Route[] routes =
@@ -23,7 +23,15 @@ internal static class RouteTable
                 static route => route with { Selects = DatabaseSelection.Own }
             ),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
-            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster, claims).Routes,
+            .. new HranaHttp(
+                services.Hrana,
+                services.Streams,
+                services.Logins,
+                services.Relay,
+                cluster,
+                claims,
+                services.Data.Keys
+            ).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
             .. EmbeddedReplicas.Routes,
             .. parts.ApiRoutes(cluster, services.Vitals),
@@ -38,7 +46,7 @@ internal static class RouteTable
             services.Cluster,
             services.Data,
             services.Administration,
-            new OutcomeApi(services.Cluster, services.Database),
+            new OutcomeApi(services.Cluster, services.Database, services.Data.Keys),
             (context, parameters) => services.BeginRequest(context, parameters, isWithinCall: true)
         ).Routes;
 
@@ -184,7 +192,7 @@ internal static class RouteTable
             },
             new Route("/api/v1/outcome", RequiredPermission.Writing)
             {
-                Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
+                Get = new OutcomeApi(services.Cluster, services.Database, services.Data.Keys).RespondAsync,
             },
             new ActivityApi(cluster, database).Route,
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },

@@ -10,13 +10,15 @@ namespace Graft.Server;
 /// <param name="relay">Forwards requests for streams on other nodes.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
 /// <param name="claims">Refuses repeated idempotency keys.</param>
+/// <param name="keys">Remembers the keys that may not be claimed.</param>
 internal sealed class HranaHttp(
     HranaResources resources,
     HranaStreamRegistry streams,
     HttpLogins logins,
     HranaRelay relay,
     ClusterView cluster,
-    KeyClaims claims
+    KeyClaims claims,
+    TransactionKeys keys
 )
 {
     private const int SentAtOnce = 64 * 1024;
@@ -142,14 +144,13 @@ internal sealed class HranaHttp(
             {
                 if (hasState)
                 {
-                    throw new HranaException(
-                        HranaException.Malformed,
-                        $"{IdempotencyKey.Header} can't be used in a stream that has state, such as an open "
-                            + "transaction; omit the header, or send the whole transaction in one request"
-                    );
+                    // This checks the key's owner. Only the node that holds the stream knows whether to claim the key.
+                    keys.AddForStream(IdempotencyKey.OptionsOf(exchange, cluster.Group));
                 }
-
-                await claims.ClaimAsync(exchange);
+                else
+                {
+                    await claims.ClaimAsync(exchange);
+                }
             }
 
             if (
@@ -175,6 +176,12 @@ internal sealed class HranaHttp(
                 return;
             }
 
+            // A transaction may hold the write lock, for which a claim would have to wait.
+            if (hasState && stream.Stream.IsAutocommit)
+            {
+                await ClaimAsync(exchange, stream, pipeline.Baton!);
+            }
+
             cluster.SetServedBy(exchange);
             if (isCursor)
             {
@@ -191,7 +198,20 @@ internal sealed class HranaHttp(
         }
     }
 
-    // Any other stream may hold the write lock, for which a claim would have to wait.
+    private async ValueTask ClaimAsync(RequestContext exchange, HttpStream stream, string baton)
+    {
+        try
+        {
+            await claims.ClaimAsync(exchange);
+        }
+        catch
+        {
+            // Nothing has run, and an error response has no new baton.
+            await streams.KeepAsync(baton, stream);
+            throw;
+        }
+    }
+
     private static bool IsStateless(string? baton, HranaClient client) =>
         baton is null
         || PortableState.Read(baton, client.Caller.Name) is not null

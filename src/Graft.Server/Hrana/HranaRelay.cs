@@ -18,8 +18,14 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
 
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(3);
     private static readonly HttpRequestOptionsKey<NodeAddress> AddressOption = new("place");
-    private static readonly string[] Sent = ["Authorization", "X-Libsql-Client-Version"];
-    private static readonly string[] Returned = ["Content-Type", "WWW-Authenticate", "X-RQLITE-SERVED-BY"];
+    private static readonly string[] Sent = ["Authorization", "X-Libsql-Client-Version", IdempotencyKey.Header];
+    private static readonly string[] Returned =
+    [
+        "Content-Type",
+        "WWW-Authenticate",
+        "X-RQLITE-SERVED-BY",
+        "X-Graft-Outcome",
+    ];
 
     // No timeout here: the node that holds the stream enforces the time limits.
     private readonly HttpClient _client = new(
@@ -55,7 +61,7 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
         );
         request.Options.Set(AddressOption, address);
         request.Headers.Host = Host;
-        foreach (string name in Sent)
+        foreach (string name in Sent.Where(exchange.Request.Headers.ContainsKey))
         {
             request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)exchange.Request.Headers[name]);
         }

@@ -92,19 +92,36 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
     }
 
     [Fact]
-    public async Task A_transaction_commits_no_statement_whose_key_resolves_as_rejected()
+    public async Task A_transaction_accepts_a_key_on_every_request_and_runs_each_once()
     {
-        (ulong session, string transaction) = (await OpenAsync("root"), await BeginAsync());
-        (string key, string path) = ($"{session}/1", $"POST /db/execute?tx={transaction}");
+        (ulong session, ulong foreign) = (await OpenAsync("root"), await OpenAsync("ada"));
+        string path = $"POST /db/execute?tx={await BeginAsync()}";
+        const string Failing = $"[\"{Sql}\",\"DELETE FROM absent\"]";
 
-        Assert.Matches("^400 .*with the commit", await AskAsync("POST /db/execute?tx=begin", Insert, key));
-        Assert.Matches("^400 .*with the commit", await AskAsync(path, Insert, key));
-        Assert.Matches("^200 .*error", await AskAsync($"{path}&commit", $"[\"{Sql}\",\"DELETE FROM absent\"]", key));
-        Assert.Matches($"^409 .*{Repeated}", await AskAsync($"{path}&commit", Insert, key));
-        Assert.Matches("^200", await AskAsync($"POST /api/v1/transactions/commit?tx={transaction}"));
+        Assert.Matches("^409 .*another account", await AskAsync(path, Insert, $"{foreign}/1"));
+        Assert.Matches("^200 (?!.*error)", await AskAsync(path, Insert, $"{session}/1"));
+        Assert.Matches($"^409 .*{Repeated}", await AskAsync(path, Insert, $"{session}/1"));
+        Assert.Matches("^200 .*error", await AskAsync($"{path}&commit", Failing, $"{session}/2"));
+        Assert.Matches($"^409 .*{Repeated}", await AskAsync($"{path}&commit", Failing, $"{session}/2"));
+        Assert.Matches("^200 (?!.*error)", await AskAsync($"{path}&commit", Insert, $"{session}/3"));
 
-        Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=1"));
-        Assert.Contains("[[0]]", await CountAsync(), StringComparison.Ordinal);
+        Assert.Contains("[[3]]", await CountAsync(), StringComparison.Ordinal);
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=1"));
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=2"));
+        Assert.Equal("applied", await ResolveAsync($"session={session}&sequence=3"));
+        Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=4"));
+    }
+
+    [Fact]
+    public async Task A_write_that_begins_a_transaction_accepts_a_key_and_does_not_commit()
+    {
+        ulong session = await OpenAsync("root");
+
+        string begun = await AskAsync("POST /db/execute?tx=begin", """["CREATE TABLE pending(a)"]""", $"{session}/1");
+
+        Assert.Matches("^200 (?!.*error)", begun);
+        Assert.Matches("no such table", await AskAsync("GET /db/query?level=linearizable&q=SELECT+a+FROM+pending"));
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=1"));
     }
 
     [Theory]
@@ -151,15 +168,35 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
     }
 
     [Fact]
-    public async Task A_libsql_stream_with_state_refuses_a_key()
+    public async Task A_libsql_transaction_accepts_a_key_on_every_request_and_runs_each_once()
     {
-        string key = $"{await OpenAsync("root")}/1";
-        string begun = await AskAsync("POST /v2/pipeline", Pipeline.Replace(Sql, "BEGIN", StringComparison.Ordinal));
-        string baton = begun.Split("\"baton\":")[1].Split('"')[1];
+        (ulong session, ulong foreign) = (await OpenAsync("root"), await OpenAsync("ada"));
+        string begin = Pipeline.Replace(Sql, "BEGIN IMMEDIATE", StringComparison.Ordinal);
+        string begun = await AskAsync("POST /v2/pipeline", begin, $"{session}/1");
 
-        string refused = await AskAsync("POST /v2/pipeline", $$"""{"baton":"{{baton}}",{{Pipeline[1..]}}""", key);
+        Assert.Matches("^409 .*another account", await ContinueAsync(begun, Sql, $"{foreign}/1"));
+        string inserted = await ContinueAsync(begun, Sql, $"{session}/2");
+        Assert.Matches("^410", await ContinueAsync(begun, Sql, $"{session}/2"));
+        Assert.Matches("^200 (?!.*error)", await ContinueAsync(inserted, "COMMIT", $"{session}/3"));
 
-        Assert.Matches("^400 .*stream that has state", refused);
+        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=2"));
+        Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=3"));
+    }
+
+    [Fact]
+    public async Task A_libsql_stream_with_state_claims_a_key_outside_a_transaction()
+    {
+        const string Store = """{"requests":[{"type":"store_sql","sql_id":1,"sql":"SELECT 1"}]}""";
+        ulong session = await OpenAsync("root");
+        string stored = await AskAsync("POST /v2/pipeline", Store, $"{session}/1");
+
+        string inserted = await ContinueAsync(stored, Sql, $"{session}/2");
+
+        Assert.Matches($"^409 .*{Repeated}", await AskAsync("POST /v2/pipeline", Pipeline, $"{session}/2"));
+        Assert.Matches($"^409 .*{Repeated}", await ContinueAsync(inserted, Sql, $"{session}/2"));
+        Assert.Matches("^200 .*4711", await ContinueAsync(inserted, "SELECT 4000 + 711", $"{session}/2"));
+        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -298,6 +335,15 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
             _ => "",
         };
         return await AskAsync(request, body, key);
+    }
+
+    // Runs a statement in the libSQL stream of an earlier response.
+    private Task<string> ContinueAsync(string response, string sql, string key)
+    {
+        Assert.Matches("^200 (?!.*error)", response);
+        string baton = response.Split("\"baton\":")[1].Split('"')[1];
+        string requests = Pipeline[1..].Replace(Sql, sql, StringComparison.Ordinal);
+        return AskAsync("POST /v2/pipeline", $$"""{"baton":"{{baton}}",{{requests}}""", key);
     }
 
     private ValueTask<CallConnection> ConnectAsync(string user) =>
