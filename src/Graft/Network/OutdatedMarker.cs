@@ -69,7 +69,8 @@ internal static class OutdatedMarker
         IEnumerable<string> stale = disk.FileExists(GroupsFile)
             ? Read(disk, GroupsFile).Split(", ")
             : all.Select(static id => id.ToString());
-        string rest = string.Join(", ", stale.Except(recovered.Select(static id => id.ToString())));
+        IEnumerable<string> done = recovered.Select(static id => id.ToString());
+        string rest = string.Join(", ", stale.Except(done, StringComparer.Ordinal));
         if (rest.Length == 0)
         {
             Delete(disk);
