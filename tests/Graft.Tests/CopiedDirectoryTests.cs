@@ -113,6 +113,25 @@ public sealed class CopiedDirectoryTests
         });
 
     [Fact]
+    public void A_copy_finds_an_original_that_has_too_many_clients() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Configure = static (_, options) => options.ClientConnectionsMax = 1;
+            await world.StartAsync("a");
+            await world.World.DelayAsync(SettleTime);
+            world.Disks["copy"] = MemoryCluster.CopyOf(world.Disks["a"]);
+            await using CallConnection client = await CallConnection.OpenAsync(
+                new CallConnectionOptions(),
+                world.Network.At("client"),
+                MemoryCluster.At("a"),
+                world.World.Time,
+                CancellationToken.None
+            );
+
+            await AssertRefusedAsync(world);
+        });
+
+    [Fact]
     public void A_copy_cannot_forward_requests() =>
         MemoryCluster.Play(async world =>
         {

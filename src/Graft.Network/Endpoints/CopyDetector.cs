@@ -26,8 +26,9 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
     {
         (Welcome? found, RefusalCode? code) = await ProbeAsync(endpoint, endpoint.Options.Node, address, cancellation);
 
-        // Both sides check the node and the cluster before the credentials, so only the original gets this far.
-        return code == RefusalCode.Unauthorized || (found is not null && !IsProvisional(found.Features));
+        // The node and the cluster are checked before credentials and limits, so only the original gets this far.
+        return code is RefusalCode.Unauthorized or RefusalCode.Busy
+            || (found is not null && !IsProvisional(found.Features));
     }
 
     private static async Task<(Welcome? Found, RefusalCode? Refusal)> ProbeAsync(

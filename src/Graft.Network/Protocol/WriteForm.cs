@@ -6,7 +6,7 @@ public enum WriteForm : byte
     /// <summary>An application command for the state machine.</summary>
     Command = 1,
 
-    /// <summary>Opens a session, whose ID is returned in place of the result's index.</summary>
+    /// <summary>Opens a session, whose ID is returned instead of the result's index.</summary>
     OpenSession = 2,
 
     /// <summary>Closes a session that isn't needed any more.</summary>

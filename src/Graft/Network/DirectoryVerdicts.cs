@@ -6,7 +6,7 @@ namespace Graft;
 
 /// <summary>Stops a node whose data directory was refused, and makes the refusal permanent. Thread-safe.</summary>
 /// <remarks>
-/// A peer of release 0.4.0 or earlier admits a copy, and then refuses the original as stale. The original can tell,
+/// A peer of release 0.4.0 or earlier admits a copy, and then refuses the original as stale. The original knows this,
 /// because that peer had already accepted the running process. It stops, but records the peer in a file instead of
 /// marking the directory. That peer's refusals stay temporary until it accepts the node again.
 /// </remarks>
@@ -49,7 +49,7 @@ internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, Startup
     {
         NodeId by = peer ?? runtime.Identity.Node;
 
-        // A peer that can't tell this node's release refuses a copy with EarlierLife, despite its later incarnation.
+        // A peer that doesn't know this node's release refuses a copy with EarlierLife, despite its later incarnation.
         if (
             refusal.Code == HelloRefusal.CopiedDirectory
             || (refusal.Code == RefusalCode.EarlierLife && refusal.Said > refusal.Held)

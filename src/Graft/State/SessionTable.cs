@@ -78,7 +78,7 @@ internal sealed class SessionTable
     internal bool Contains(ulong id) => _sessions.ContainsKey(id);
 
     /// <summary>Opens a session.</summary>
-    /// <param name="index">The session ID, as it is returned in place of the opening entry's index.</param>
+    /// <param name="index">The session ID, as it is returned instead of the opening entry's index.</param>
     /// <param name="clock">The session clock in that entry.</param>
     /// <param name="lifetime">
     /// The idle timeout. Taken from the log, because a local option could differ between nodes.
