@@ -43,9 +43,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     // sees all HTTP requests from one node as a single caller.
     private readonly FairSemaphore<(string User, string Address)> _longWrites = new(1);
 
-    /// <summary>The idempotency keys of this node's writes inside transactions.</summary>
-    internal TransactionKeys Keys { get; } = new();
-
     internal async Task ExecuteAsync(RequestContext exchange)
     {
         // As in rqlite's HTTP API, the queue is local to this node, whichever node is leader.

@@ -6,7 +6,7 @@ namespace Graft.Server;
 
 /// <summary>
 /// Runs a request at most once per idempotency key, if the session can't store the request's response: the request
-/// makes several writes, writes to another group, or returns a secret.
+/// makes several writes, runs in an open transaction, writes to another group, or returns a secret.
 /// </summary>
 /// <remarks>
 /// The claim is a write with the request's key that only selects a random value. The session returns the first value
@@ -18,9 +18,7 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
         "A request with this key was received, but its endpoint stores no result. Check whether it took effect "
         + "before you send it with a new key.";
 
-    private const string Column = "_graft_claim";
-
-    internal static bool IsClaim(SqlAnswer answer) => ValueOf(answer) is not null;
+    internal static bool IsClaim(SqlAnswer answer) => ClaimStatement.ValueOf(answer) is not null;
 
     /// <summary>Adds the claim to the handlers of a route that needs one.</summary>
     internal Route Protect(Route route) =>
@@ -36,9 +34,18 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
     /// <exception cref="RequestRefusedException">The key was already used.</exception>
     internal async ValueTask ClaimAsync(RequestContext exchange)
     {
+        if (!await TryClaimAsync(exchange))
+        {
+            throw IdempotencyKey.RefuseRepetition(exchange, Explanation);
+        }
+    }
+
+    /// <summary>Like <see cref="ClaimAsync"/>, but returns false if the key was already used.</summary>
+    internal async ValueTask<bool> TryClaimAsync(RequestContext exchange)
+    {
         if (!IdempotencyKey.IsIn(exchange))
         {
-            return;
+            return true;
         }
 
         exchange.Demand(RequiredPermission.Writing);
@@ -47,7 +54,7 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
         // graft command --resolve prints the row, so the row explains itself.
         string value = $"{Explanation} ({RandomNumberGenerator.GetHexString(32)})";
         ReadOnlyMemory<byte> command = SqlWire.Encode(
-            new SqlRequest([new SqlStatement($"SELECT '{value}' AS {Column}")]) { User = exchange.Caller.UserOfWrites }
+            new SqlRequest([ClaimStatement.Of(value)]) { User = exchange.Caller.UserOfWrites }
         );
         command = database.Machine?.WithSender(command, exchange.Caller.Sender) ?? command;
         WriteResult written = await cluster.Group.WriteOwnedAsync(command, options, exchange.Aborted);
@@ -61,20 +68,15 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
             );
         }
 
-        if (ValueOf(answer) != value)
+        if (ClaimStatement.ValueOf(answer) != value)
         {
-            throw IdempotencyKey.RefuseRepetition(exchange, Explanation);
+            return false;
         }
 
         // A write of the handler with the same key would be taken for a repetition of the claim.
         exchange.Request.Headers.Remove(IdempotencyKey.Header);
+        return true;
     }
-
-    private static string? ValueOf(SqlAnswer answer) =>
-        answer.Results is [SqlRows { Columns: [{ Name: Column }], Count: 1 } rows]
-        && rows[0][0] is { Kind: SqlValueKind.Text } value
-            ? value.Text
-            : null;
 
     private Func<RequestContext, Task>? Protect(Func<RequestContext, Task>? handler, bool hasDryRun) =>
         handler is null

@@ -8,7 +8,7 @@ namespace Graft.Server;
 /// Resolves writes whose outcome is unknown, for HTTP and gRPC. The lookup makes the outcome final: a write that is
 /// reported as rejected can't be applied later.
 /// </summary>
-internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database, TransactionKeys keys)
+internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
 {
     /// <summary>Serves <c>/api/v1/outcome</c>.</summary>
     internal async Task RespondAsync(RequestContext exchange)
@@ -47,23 +47,7 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database, Tra
             throw OfOtherUser(write);
         }
 
-        ResolvedWrite resolved;
-        try
-        {
-            resolved = await cluster.Group.LookUpAsync(write, timeout);
-        }
-        catch (RejectedException) when (keys.IsUnlogged(write))
-        {
-            throw new UnknownOutcomeException(
-                "The key was sent inside a transaction, so the request took effect only if that transaction "
-                    + "committed. Check the outcome of the commit, or the data, before you retry.",
-                write
-            )
-            {
-                IsForgotten = true,
-            };
-        }
-
+        ResolvedWrite resolved = await cluster.Group.LookUpAsync(write, timeout);
         if (database.Machine is null || resolved is { HasResult: true, Result.IsEmpty: true })
         {
             // Not a SQL command, but for example a membership change.

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Graft.Consensus;
 using Graft.Network;
@@ -10,7 +11,7 @@ namespace Graft.Server;
 /// Interactive transactions, which stay open across requests: <c>/api/v1/transactions</c>, and <c>/db/…</c> with the
 /// <c>tx</c> parameter.
 /// </summary>
-internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster, DataApi data, TransactionKeys keys)
+internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster, DataApi data, KeyClaims claims)
 {
     private const string Parameter = "tx";
 
@@ -27,6 +28,9 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
 
     // The savepoint that wraps the statements of an all-or-nothing request.
     private const string Savepoint = "_graft_request";
+
+    // The keys of running requests that end with a commit, and that the log therefore doesn't have yet.
+    private readonly ConcurrentDictionary<(ulong Session, ulong Sequence), bool> _committing = new();
 
     /// <summary>Begins a transaction.</summary>
     internal async Task BeginAsync(RequestContext exchange)
@@ -115,49 +119,33 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         }
 
         WriteOptions key = ReadKey(exchange, statements, isNew);
-        if (found is not null)
+        if (key.Session != 0 && exchange.Parameters.Has(Commit))
         {
-            // The commit would be discarded as a duplicate, so the statements' results must not be returned.
-            if (exchange.Parameters.Has(Commit) && await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
-            {
-                await found.RollbackAsync();
-                throw IdempotencyKey.RefuseRepetition(
-                    exchange,
-                    "This transaction was rolled back. Look up the key's outcome, and use a new key after a conflict."
-                );
-            }
-
-            if (key.Session != 0 && !keys.TryAdd(found.Id, key))
-            {
-                throw IdempotencyKey.RefuseRepetition(
-                    exchange,
-                    "Query the transaction to see whether the statements took effect, or roll it back."
-                );
-            }
-
-            await ExecuteAsync(exchange, found, request, isOfQuery);
+            // The session stores only the result of a commit, and a retry would run the statements on the changed data.
+            // As an ordinary write, a whole transaction gets its original response.
+            await (
+                found is null
+                    ? data.ExecuteAtomicallyAsync(exchange, statements, isOfQuery)
+                    : CommitOnceAsync(exchange, found, key, () => ExecuteAsync(exchange, found, request, isOfQuery))
+            );
             return;
         }
 
-        // The session stores only the result of a commit, and a retry would run the statements on the changed data. As
-        // an ordinary write, the request gets its original response.
-        if (key.Session != 0 && exchange.Parameters.Has(Commit))
+        if (found is not null)
         {
-            await data.ExecuteAtomicallyAsync(exchange, statements, isOfQuery);
+            await claims.ClaimAsync(exchange);
+            await ExecuteAsync(exchange, found, request, isOfQuery);
             return;
         }
 
         SqlTransaction begun = await database
             .Named(exchange.Parameters.Find("database"))
             .BeginAsync(OptionsOf(exchange), exchange.Aborted);
-        if (key.Session != 0)
-        {
-            _ = keys.TryAdd(begun.Id, key);
-        }
-
         exchange.SetHeader(NameHeader, NameOf(begun));
         try
         {
+            // A repetition begins another transaction. That is harmless, because the client lacks the first one's name.
+            _ = await claims.TryClaimAsync(exchange);
             await ExecuteAsync(exchange, begun, request, isOfQuery);
         }
         catch when (!exchange.Response.HasStarted)
@@ -166,6 +154,47 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             exchange.Response.Headers.Remove(NameHeader);
             await begun.RollbackAsync();
             throw;
+        }
+    }
+
+    private async Task CommitOnceAsync(
+        RequestContext exchange,
+        SqlTransaction transaction,
+        WriteOptions key,
+        Func<Task> run
+    )
+    {
+        if (!_committing.TryAdd((key.Session, key.Sequence), true))
+        {
+            throw IdempotencyKey.RefuseRepetition(exchange, "The first request is still running. Look up its outcome.");
+        }
+
+        try
+        {
+            // The commit would be discarded as a duplicate, so the statements must not run.
+            if (await cluster.Group.Sessions.IsSettledAsync(key, exchange.Aborted))
+            {
+                await transaction.RollbackAsync();
+                throw IdempotencyKey.RefuseRepetition(
+                    exchange,
+                    "This transaction was rolled back. Look up the key's outcome, and use a new key after a conflict."
+                );
+            }
+
+            try
+            {
+                await run();
+            }
+            catch when (transaction.IsOpen && IdempotencyKey.IsIn(exchange))
+            {
+                // The key will resolve as rejected, so a later commit must not include these statements.
+                await transaction.RollbackAsync();
+                throw;
+            }
+        }
+        finally
+        {
+            _committing.TryRemove((key.Session, key.Sequence), out _);
         }
     }
 
@@ -217,6 +246,12 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             await EndSavepointAsync(transaction, hasFailed: answer.FirstFailure is not null);
         }
 
+        // An error skips the commit that would have carried the key, but the earlier statements may still be committed.
+        if (answer.FirstFailure is not null && exchange.Parameters.Has(Commit))
+        {
+            await claims.ClaimAsync(exchange);
+        }
+
         SetHeaders(
             exchange.Parameters.Has(Commit) && answer.FirstFailure is null
                 ? await CommitAfterStatementsAsync(exchange, transaction, answer)
@@ -254,7 +289,6 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
     private ValueTask<LogIndex> CommitAsync(RequestContext exchange, SqlTransaction transaction)
     {
         WriteOptions key = IdempotencyKey.OptionsOf(exchange, cluster.Group);
-        keys.MarkCommit(key);
         ValueTask<LogIndex> begun;
         using (InlineWork.GatherIfServing())
         {

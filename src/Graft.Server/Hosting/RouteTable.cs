@@ -12,8 +12,8 @@ internal static class RouteTable
     internal static Route[] Create(ApiServices services, ConsoleParts console, ServerParts parts)
     {
         ClusterView cluster = services.Cluster;
-        var transactions = new TransactionApi(services.Database, cluster, services.Data, services.Data.Keys);
         var claims = new KeyClaims(cluster, services.Database);
+        var transactions = new TransactionApi(services.Database, cluster, services.Data, claims);
         var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.Application);
         Route[] routes =
         [
@@ -23,15 +23,7 @@ internal static class RouteTable
                 static route => route with { Selects = DatabaseSelection.Own }
             ),
             .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
-            .. new HranaHttp(
-                services.Hrana,
-                services.Streams,
-                services.Logins,
-                services.Relay,
-                cluster,
-                claims,
-                services.Data.Keys
-            ).Routes,
+            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster, claims).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
             .. EmbeddedReplicas.Routes,
             .. parts.ApiRoutes(cluster, services.Vitals),
@@ -46,7 +38,7 @@ internal static class RouteTable
             services.Cluster,
             services.Data,
             services.Administration,
-            new OutcomeApi(services.Cluster, services.Database, services.Data.Keys),
+            new OutcomeApi(services.Cluster, services.Database),
             (context, parameters) => services.BeginRequest(context, parameters, isWithinCall: true)
         ).Routes;
 
@@ -192,7 +184,7 @@ internal static class RouteTable
             },
             new Route("/api/v1/outcome", RequiredPermission.Writing)
             {
-                Get = new OutcomeApi(services.Cluster, services.Database, services.Data.Keys).RespondAsync,
+                Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
             },
             new ActivityApi(cluster, database).Route,
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },

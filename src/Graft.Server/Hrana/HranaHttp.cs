@@ -10,15 +10,13 @@ namespace Graft.Server;
 /// <param name="relay">Forwards requests for streams on other nodes.</param>
 /// <param name="cluster">This node's view of the cluster.</param>
 /// <param name="claims">Refuses repeated idempotency keys.</param>
-/// <param name="keys">Remembers the keys that may not be claimed.</param>
 internal sealed class HranaHttp(
     HranaResources resources,
     HranaStreamRegistry streams,
     HttpLogins logins,
     HranaRelay relay,
     ClusterView cluster,
-    KeyClaims claims,
-    TransactionKeys keys
+    KeyClaims claims
 )
 {
     private const int SentAtOnce = 64 * 1024;
@@ -140,17 +138,12 @@ internal sealed class HranaHttp(
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
             bool hasState = IdempotencyKey.IsIn(exchange) && !IsStateless(pipeline.Baton, client);
-            if (IdempotencyKey.KeepForWrite(exchange, () => pipeline.Requests.Any(each => each.MayWrite(hasState))))
+            bool hasKey = IdempotencyKey.KeepForWrite(exchange, () =>
+                pipeline.Requests.Any(each => each.MayWrite(hasState))
+            );
+            if (hasKey && !hasState)
             {
-                if (hasState)
-                {
-                    // This checks the key's owner. Only the node that holds the stream knows whether to claim the key.
-                    keys.AddForStream(IdempotencyKey.OptionsOf(exchange, cluster.Group));
-                }
-                else
-                {
-                    await claims.ClaimAsync(exchange);
-                }
+                await claims.ClaimAsync(exchange);
             }
 
             if (
@@ -176,8 +169,8 @@ internal sealed class HranaHttp(
                 return;
             }
 
-            // A transaction may hold the write lock, for which a claim would have to wait.
-            if (hasState && stream.Stream.IsAutocommit)
+            // Claim only now, so that a request for an expired stream doesn't use up its key.
+            if (hasKey && hasState)
             {
                 await ClaimAsync(exchange, stream, pipeline.Baton!);
             }

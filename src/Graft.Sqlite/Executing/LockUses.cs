@@ -21,6 +21,7 @@ internal static class LockUses
                 case SqlCommandKind.PartsBegin:
                 case SqlCommandKind.Webhooks:
                 case SqlCommandKind.Setting:
+                case SqlCommandKind.Statements when ClaimStatement.Is(body):
                     return new LockUse(Bypasses: true);
                 default:
                     return default;

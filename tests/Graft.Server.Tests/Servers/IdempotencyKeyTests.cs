@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Graft.Client;
 using Graft.Network;
+using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Server.Tests;
@@ -102,7 +103,6 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
         Assert.Matches("^200 (?!.*error)", await AskAsync(path, Insert, $"{session}/1"));
         Assert.Matches($"^409 .*{Repeated}", await AskAsync(path, Insert, $"{session}/1"));
         Assert.Matches("^200 .*error", await AskAsync($"{path}&commit", Failing, $"{session}/2"));
-        Assert.Matches($"^409 .*{Repeated}", await AskAsync($"{path}&commit", Failing, $"{session}/2"));
         Assert.Matches("^200 (?!.*error)", await AskAsync($"{path}&commit", Insert, $"{session}/3"));
 
         Assert.Contains("[[3]]", await CountAsync(), StringComparison.Ordinal);
@@ -110,6 +110,40 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
         Assert.Equal("unknown", await ResolveAsync($"session={session}&sequence=2"));
         Assert.Equal("applied", await ResolveAsync($"session={session}&sequence=3"));
         Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=4"));
+
+        path = $"POST /db/execute?tx={await BeginAsync()}&commit";
+        Assert.Matches("^200 .*error", await AskAsync(path, Failing, $"{session}/5"));
+        Assert.Matches($"^409 .*{Repeated}.*rolled back", await AskAsync(path, Failing, $"{session}/5"));
+        Assert.Contains("[[3]]", await CountAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_log_decides_the_keys_inside_a_transaction()
+    {
+        ulong session = await OpenAsync("root");
+        string path = $"POST /db/execute?tx={await BeginAsync()}";
+        Assert.Matches("^200 (?!.*error)", await AskAsync(path, Insert, $"{session}/1"));
+        Assert.Matches("^200", await AskAsync($"{path}&commit", "[\"SELECT 1\"]"));
+
+        // This lookup reads only replicated state, as that of another node would. It throws for a rejected key.
+        ResolvedWrite used = await Server.Node.Group().LookUpAsync(new(default, session, 1), HangLimit.Duration);
+        Assert.True(used.HasResult);
+
+        Assert.Equal("rejected", await ResolveAsync($"session={session}&sequence=2"));
+        path = $"POST /db/execute?tx={await BeginAsync()}";
+        Assert.DoesNotMatch("^200", await AskAsync(path, Insert, $"{session}/2"));
+        Assert.Matches("^200", await AskAsync($"{path}&commit", "[\"SELECT 1\"]"));
+        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("value", true)]
+    [InlineData("'; DELETE FROM t; SELECT '", false)]
+    public void Only_a_claim_bypasses_the_write_lock(string value, bool bypasses)
+    {
+        var request = new SqlRequest([ClaimStatement.Of(KeyClaims.Explanation + value)]) { User = "ada" };
+
+        Assert.Equal(bypasses, LockUses.Of(SqlWire.Encode(request)).Bypasses);
     }
 
     [Fact]
@@ -164,7 +198,10 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
         string key = $"{await OpenAsync("root")}/1";
 
         Assert.Matches("^200", await AskAsync($"POST /db/execute?tx={await BeginAsync()}&commit", Insert, key));
-        Assert.Matches("^409", await AskAsync($"POST /db/execute?tx={await BeginAsync()}&commit", Insert, key));
+        string second = await BeginAsync();
+        Assert.Matches("^409", await AskAsync($"POST /db/execute?tx={second}&commit", Insert, key));
+        Assert.Matches("^410", await AskAsync($"POST /api/v1/transactions/commit?tx={second}", ""));
+        Assert.Contains("[[1]]", await CountAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
