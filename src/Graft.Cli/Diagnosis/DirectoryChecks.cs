@@ -44,30 +44,24 @@ internal static class DirectoryChecks
         AddFileSystem(checks, directory);
     }
 
-    private static void AddFileSystem(Checks checks, string directory)
+    internal static void AddFileSystem(Checks checks, string directory)
     {
         string path = Path.GetFullPath(directory);
-        DriveInfo? drive = DriveInfo
-            .GetDrives()
-            .Where(each => path.StartsWith(each.RootDirectory.FullName, StringComparison.Ordinal))
-            .MaxBy(static each => each.RootDirectory.FullName.Length);
-        if (drive is { IsReady: true })
+        var capacity = DiskCapacity.Of(path);
+        if (capacity != DiskCapacity.Unknown)
         {
-            bool isLow = drive.AvailableFreeSpace < DiskBudget.ReserveOf(drive.TotalSize);
+            bool isLow = capacity.FreeBytes < DiskBudget.ReserveOf(capacity.TotalBytes);
             checks.Add(
                 isLow ? CheckLevel.Fail : CheckLevel.Ok,
-                $"{Words.Bytes(drive.AvailableFreeSpace)} free on {drive.RootDirectory.FullName}",
+                $"{Words.Bytes(capacity.FreeBytes)} free on the file system of {directory}",
                 isLow ? "a node that runs out of disk space rejects writes until space is freed" : ""
             );
-            if (
-                Array.Exists(NetworkFormats, format =>
-                    drive.DriveFormat.StartsWith(format, StringComparison.OrdinalIgnoreCase)
-                )
-            )
+            string format = DiskCapacity.DriveOf(path).DriveFormat;
+            if (Array.Exists(NetworkFormats, each => format.StartsWith(each, StringComparison.OrdinalIgnoreCase)))
             {
                 checks.Add(
                     CheckLevel.Warn,
-                    $"{directory} is on a network file system ({drive.DriveFormat})",
+                    $"{directory} is on a network file system ({format})",
                     "file locks and fsync may be unreliable on network file systems; use a local disk"
                 );
             }
