@@ -13,23 +13,32 @@ internal static class RequestTelemetry
 
     private const string Route = "http.route";
 
+    // The length of a traceparent of version 00.
+    private const int KnownLength = 55;
+
     private static readonly ActivitySource Source = new(GroupMeters.SourceName);
 
     /// <summary>Starts the parent span of a request's writes, if the request has a valid <c>traceparent</c>.</summary>
     /// <remarks>If the host traces ASP.NET Core itself, the request already has such a span.</remarks>
-    internal static Activity? Begin(HttpContext context)
-    {
-        IHeaderDictionary headers = context.Request.Headers;
-        return
-            Source.HasListeners()
-            && Activity.Current is not { Source.Name.Length: > 0 }
-            && ActivityContext.TryParse(
-                headers.TraceParent,
-                headers.TraceState,
-                isRemote: true,
-                out ActivityContext parent
-            )
+    internal static Activity? Begin(HttpContext context) =>
+        Source.HasListeners()
+        && Activity.Current is not { Source.Name.Length: > 0 }
+        && ParentOf(context.Request.Headers) is { } parent
             ? Source.Begin("HTTP", ActivityKind.Server, parent)
+            : null;
+
+    /// <summary>Returns the client's span, or null if <c>traceparent</c> is missing or invalid.</summary>
+    internal static ActivityContext? ParentOf(IHeaderDictionary headers)
+    {
+        // Later versions may append fields ("Versioning of traceparent"), which .NET's parser rejects.
+        string? text = headers.TraceParent is [var only] ? only : null;
+        if (text is { Length: > KnownLength } and not ['0', '0', ..] && text[KnownLength] == '-')
+        {
+            text = text[..KnownLength];
+        }
+
+        return ActivityContext.TryParse(text, headers.TraceState, isRemote: true, out ActivityContext parent)
+            ? parent
             : null;
     }
 
