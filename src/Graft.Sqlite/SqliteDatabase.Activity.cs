@@ -12,5 +12,12 @@ public sealed partial class SqliteDatabase
     /// <summary>Stops a write, query or transaction on this node. Its caller gets <c>SQLITE_ABORT</c>.</summary>
     /// <param name="id">The <see cref="SqlActivity.Id"/>.</param>
     /// <returns>True if the work will have no effect; false if it has already ended or is on another node.</returns>
-    public bool Cancel(string id) => Machine.Activity.Cancel(id);
+    public bool Cancel(string id)
+    {
+        bool isCanceled = Machine.Activity.Cancel(id);
+        AuditEvent
+            .InProcess(AuditEvent.DescribeCancel(id ?? ""))
+            .Write(Group.Events, isCanceled ? AuditEvent.Succeeded : AuditEvent.Rejected);
+        return isCanceled;
+    }
 }

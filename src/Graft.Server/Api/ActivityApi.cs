@@ -31,6 +31,7 @@ internal sealed class ActivityApi
             Keys = KeyHandling.Harmless,
             Get = ListAsync,
             Delete = CancelAsync,
+            AuditsAllUsers = true,
         };
 
     // Anonymous clients are listed under a name that an account could have too.
@@ -68,6 +69,7 @@ internal sealed class ActivityApi
             throw new RequestRefusedException("id is required; GET /api/v1/activity lists the IDs");
         }
 
+        exchange.AuditAction = AuditEvent.DescribeCancel(id);
         MemberList[] lists = await GatherAsync(exchange);
         foreach ((NodeId node, JsonArray? entries) in lists)
         {
@@ -76,6 +78,7 @@ internal sealed class ActivityApi
                 continue;
             }
 
+            exchange.AuditAction = AuditEvent.DescribeCancel(id, (string?)entry["user"]);
             if (!MayControl(exchange.Caller, entry))
             {
                 throw new RequestRefusedException(

@@ -9,9 +9,12 @@ internal sealed class RequestAudit(NodeEvents? events)
 {
     internal static bool AppliesTo(RequestContext exchange, Route route) =>
         exchange.Request.Method is "POST" or "DELETE"
-            ? route.NeedsOf(exchange.Request.Method)
-                is RequiredPermission.Administrator
-                    or RequiredPermission.Everything
+            ? (
+                route.AuditsAllUsers
+                || route.NeedsOf(exchange.Request.Method)
+                    is RequiredPermission.Administrator
+                        or RequiredPermission.Everything
+            )
                 && !route.PostReads
                 && !(route.HasDryRun && exchange.Parameters.Has("dry_run"))
             : route.IsBackup && exchange.Request.Method is "GET";

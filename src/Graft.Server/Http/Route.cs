@@ -29,6 +29,9 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
 
     internal Func<RequestContext, Task>? Delete { get; init; }
 
+    /// <summary>Whether changes are audited even though ordinary users may request them.</summary>
+    internal bool AuditsAllUsers { get; init; }
+
     /// <summary>The permission required for methods other than <c>GET</c>, if different.</summary>
     internal RequiredPermission? NeedsToChange { get; init; }
 

@@ -16,10 +16,11 @@ public sealed partial class GraftGroup
 {
     private readonly GroupActor _actor;
     private readonly LeaderRequests _leaderRequests;
+    private readonly NodeRuntime _runtime;
 
     internal GraftGroup(GroupActor actor, LeaderRequests leaderRequests, NodeRuntime runtime)
     {
-        (_actor, _leaderRequests) = (actor, leaderRequests);
+        (_actor, _leaderRequests, _runtime) = (actor, leaderRequests, runtime);
         Roster = new Roster(
             (method, body, timeout, cancellation) =>
                 leaderRequests.RequestAsync(actor, method, body, timeout, hops: 0, cancellation),
@@ -36,6 +37,8 @@ public sealed partial class GraftGroup
 
     /// <summary>A consistent view of the group's state on this node.</summary>
     internal GroupView View => _actor.View;
+
+    internal NodeEvents? Events => _runtime.Events;
 
     internal GroupSessions Sessions => new(_actor);
 

@@ -45,6 +45,9 @@ internal sealed partial record AuditEvent(string User, string Address, string Ac
     internal static string DescribeTransfer(GroupId group, NodeId? target) =>
         $"transfer the leadership of {group}{(target is null ? "" : $" to {target}")}";
 
+    internal static string DescribeCancel(string id, string? owner = null) =>
+        $"cancel activity {LogText.Quote(id)}{(string.IsNullOrEmpty(owner) ? "" : $" of user {LogText.Quote(owner)}")}";
+
     internal static string OutcomeOf(Exception failure) =>
         failure is RejectedException or ReadFailedException ? Rejected : Unknown;
 

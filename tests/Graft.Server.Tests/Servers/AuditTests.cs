@@ -89,6 +89,32 @@ public sealed class AuditTests : IAsyncLifetime
         );
     }
 
+    [Theory]
+    [InlineData("admin")]
+    [InlineData("read")]
+    public async Task Cancellations_are_logged_without_their_SQL(string rights)
+    {
+        const string Endless = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i), 'hunter2' FROM n";
+        await _cluster.SetAsync("ada", rights);
+        SqliteDatabase database = _cluster.First.Server.Database;
+        Task<string> query = SendAsync("POST", "/db/query?timeout=1h&db_timeout=1h", $"[\"{Endless}\"]");
+        string? id = null;
+        await Testing.Poll.UntilAsync(() =>
+            (id = database.ListActivity().FirstOrDefault(static each => each.User == "ada")?.Id) is not null
+        );
+
+        await SendAsync("DELETE", $"/api/v1/activity?timeout=90s&id={id}");
+        await query;
+        await SendAsync("DELETE", "/api/v1/activity?id=a%0Ab");
+        database.Cancel("gone");
+
+        await ExpectAsync(
+            ($"cancel activity '{id}' of user 'ada'", "succeeded"),
+            (@"cancel activity 'a\\u000ab'", "rejected")
+        );
+        await _cluster.Log.ExpectAsync(1501, "cancel activity 'gone'; user: the application; .* rejected");
+    }
+
     private Task<string> SendAsync(string method, string path, string? body = null) =>
         _cluster.First.Client.AskAsync(new HttpMethod(method), path, body, headers: SecuredServer.Bearer(_token));
 
