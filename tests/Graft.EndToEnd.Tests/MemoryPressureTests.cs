@@ -46,6 +46,20 @@ public sealed class MemoryPressureTests : IAsyncDisposable
         );
     }
 
+    [Fact]
+    public async Task A_budget_above_the_containers_limit_is_reduced_and_reported()
+    {
+        // Both values are hexadecimal. The threshold of 50% must not be mistaken for a smaller container.
+        Nodes.Environment = [("DOTNET_GCTotalPhysicalMemory", "30000000"), ("DOTNET_GCHighMemPercent", "32")];
+        await Nodes.StartAsync("127.0.0.1:0", "n1", "--bootstrap", "--memory", "4GiB");
+
+        string status = await _http.GetStringAsync(new Uri($"http://{Nodes.Addresses[0]}/status"), Nodes.Bound);
+        GraftCommand doctor = await Nodes.UntilAsync(0, "doctor", "-c", Nodes.Addresses[0]);
+
+        Assert.Contains($"\"budget\":{768 << 20}", status, StringComparison.Ordinal);
+        Assert.Contains("has reduced its memory budget", doctor.Out, StringComparison.Ordinal);
+    }
+
     // Returns null on success, and otherwise the response. libSQL's protocol makes the most copies of a value.
     private async Task<string?> TryExecuteAsync(string sql, params string[] blobs)
     {

@@ -12,7 +12,7 @@ internal static class ProcessMemory
 
     /// <summary>Limits the managed heap, unless the command runs inside another program.</summary>
     /// <param name="budget">The budget that the user has set, if any.</param>
-    /// <returns>The budget in force.</returns>
+    /// <returns>The budget in force, which is at most the default.</returns>
     internal static long? Limit(long? budget)
     {
         if (!_isClaimed)
@@ -22,8 +22,10 @@ internal static class ProcessMemory
 
         SqliteLibrary.MetersAll = true;
         GCMemoryInfo runtime = GC.GetGCMemoryInfo();
-        bool isExplicit = budget is not null;
-        budget ??= DefaultFor(runtime.HighMemoryLoadThresholdBytes);
+        long percent = GC.GetConfigurationVariables().GetValueOrDefault("GCHighMemPercent") as long? ?? 0;
+        long available = DefaultFor(runtime.HighMemoryLoadThresholdBytes, percent);
+        bool isExplicit = budget <= available;
+        budget = Math.Min(budget ?? available, available);
 
         // Keep a lower limit from the container or from DOTNET_GCHeapHardLimit.
         long heap = Math.Min(new MemoryShares(budget.Value).Heap, runtime.TotalAvailableMemoryBytes);
@@ -45,9 +47,11 @@ internal static class ProcessMemory
     /// The runtime's threshold for a high memory load, which by default is 90% of that amount below 80 GiB, and at
     /// most 97% above. The runtime reports the amount itself only if the heap has no limit.
     /// </param>
-    internal static long DefaultFor(long highLoadBytes)
+    /// <param name="percent">The threshold as a percentage, or zero if the runtime doesn't report it.</param>
+    internal static long DefaultFor(long highLoadBytes, long percent = 0)
     {
-        double bytes = highLoadBytes / (highLoadBytes < 72L << 30 ? 0.9 : 0.97);
+        long usual = highLoadBytes < 72L << 30 ? 90 : 97;
+        double bytes = highLoadBytes * 100.0 / (percent > 0 ? Math.Min(percent, 99) : usual);
         return Math.Max(MemoryShares.TotalMin, (long)Math.Round(bytes / (1 << 20)) << 20);
     }
 

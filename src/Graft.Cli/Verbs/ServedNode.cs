@@ -53,6 +53,7 @@ internal static class ServedNode
     {
         (ServerOptions start, ProgramMachine? program) = read;
         string data = start.DataDirectory!;
+        start.RequestedMemoryBytes = start.MemoryBytes;
         start.MemoryBytes = ProcessMemory.Limit(start.MemoryBytes);
         var check = new NextStartCheck(run, read);
         start.ConfigureNode += node => node.HostFacts = check;

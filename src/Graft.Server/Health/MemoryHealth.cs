@@ -6,7 +6,8 @@ namespace Graft.Server;
 /// <summary>Adds a node's memory budget and its recent refusals to its health report. Thread-safe.</summary>
 /// <param name="memory">The budget, or null if the node has none.</param>
 /// <param name="time">The clock.</param>
-internal sealed class MemoryHealth(SqliteMemory? memory, TimeProvider time)
+/// <param name="requested">The budget that the operator has set, if any.</param>
+internal sealed class MemoryHealth(SqliteMemory? memory, TimeProvider time, long? requested = null)
 {
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(10);
 
@@ -32,7 +33,7 @@ internal sealed class MemoryHealth(SqliteMemory? memory, TimeProvider time)
 
     internal NodeVitals AddTo(NodeVitals vitals) =>
         MachineRules.MemoryRefusals.Set(
-            MachineRules.MemoryBudget.Set(vitals, memory?.Shares.Total),
+            MachineRules.MemoryBudget.Set(MachineRules.MemoryRequested.Set(vitals, requested), memory?.Shares.Total),
             Sample() is > 0 and long refusals ? refusals : null
         );
 }

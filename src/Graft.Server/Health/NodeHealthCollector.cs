@@ -25,7 +25,11 @@ internal sealed class NodeHealthCollector : IDisposable
         cluster.Node.Runtime.Callbacks.BackedUp += RecordBackup;
         _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
         _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
-        _memory = new MemoryHealth(cluster.Options.SqliteMemory, TimeProvider.System);
+        _memory = new MemoryHealth(
+            cluster.Options.SqliteMemory,
+            TimeProvider.System,
+            cluster.Options.RequestedMemoryBytes
+        );
         _timer = TimeProvider.System.CreateTimer(
             static collector => ((NodeHealthCollector)collector!).Sample(),
             this,

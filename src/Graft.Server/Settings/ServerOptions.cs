@@ -320,6 +320,9 @@ public sealed class ServerOptions
     /// <summary>The value that <see cref="Replication"/> was set to; null if it was not set.</summary>
     internal ReplicationMode? ExplicitReplication { get; private set; }
 
+    /// <summary>The operator's budget, which the host may have reduced to <see cref="MemoryBytes"/>.</summary>
+    internal long? RequestedMemoryBytes { get; set; }
+
     /// <summary>SQLite's share of <see cref="MemoryBytes"/>; null if there is no budget.</summary>
     internal SqliteMemory? SqliteMemory =>
         MemoryBytes is not { } bytes ? null

@@ -37,15 +37,18 @@ internal static class MachineRules
     internal static readonly ConditionKind Memory = new(
         "memory",
         HealthQuestion.Write,
-        "A node has failed a request for lack of memory in the last ten minutes, or has less than 3 GiB under "
-            + "statement replication.",
-        "[Raise `--memory`](memory.md), or send smaller requests."
+        "A node has failed a request for lack of memory in the last ten minutes, has less memory than `--memory` "
+            + "specifies, or has less than 3 GiB under statement replication.",
+        "[Adjust `--memory`](memory.md), add memory, or send smaller requests."
     );
 
     /// <summary>The number of refusals since the node last had none for ten minutes.</summary>
     internal static readonly Fact MemoryRefusals = new("memory-refusals");
 
     internal static readonly Fact MemoryBudget = new("memory-budget");
+
+    /// <summary>The value of <c>--memory</c>, which exceeds the budget if the node lacks that much memory.</summary>
+    internal static readonly Fact MemoryRequested = new("memory-requested");
 
     /// <summary>The age of the oldest log write or test write that isn't durable yet.</summary>
     internal static readonly Fact DiskDelayTicks = new("disk-delay");
@@ -113,6 +116,11 @@ internal static class MachineRules
                     .On(member);
             }
 
+            if (OfReducedBudget(member, vitals) is { } reduced)
+            {
+                yield return reduced.On(member);
+            }
+
             if (OfStall(member, vitals) is { } stall)
             {
                 yield return stall.Disabling(member);
@@ -134,6 +142,16 @@ internal static class MachineRules
             yield return clocks;
         }
     }
+
+    private static Condition? OfReducedBudget(MemberFacts member, NodeVitals vitals) =>
+        (MemoryRequested.Number(vitals), MemoryBudget.Number(vitals)) is ({ } requested, { } budget)
+        && requested > budget
+            ? Memory.Warning(
+                $"{member.Name} has reduced its memory budget from {Words.Bytes(requested)} to {Words.Bytes(budget)}",
+                "its container or machine has no more memory. Add memory, or lower --memory:",
+                "graft help memory"
+            )
+            : null;
 
     // Heartbeats need no disk, so such a node still responds, and a leader without a successor stays the leader.
     private static Condition? OfStall(MemberFacts member, NodeVitals vitals)
