@@ -1,4 +1,4 @@
-# Prometheus alerting rules for a Graft cluster. The rules expect the nodes in a job named graft.
+# Prometheus alerting rules for Graft. The rules expect one job per cluster, with "graft" in its name.
 # docs/operations/monitoring.md shows the scrape configuration, and explains how to respond to each alert.
 #
 # The nodes evaluate the health conditions (docs/operations/health.md): 0 is ok, 1 warning, 2 unknown and 3 failing.
@@ -14,10 +14,18 @@ groups:
         annotations: { summary: "A group has no leader, so writes are rejected" }
 
       - alert: GraftNodeDown
-        expr: up{job="graft"} == 0
+        expr: up{job=~".*graft.*"} == 0
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is down" }
+
+      # A target that service discovery drops has no series, so no other rule fires for it. The first part names a job
+      # for a day after it has disappeared, and the second keeps firing while there is no job at all.
+      - alert: GraftTargetsMissing
+        expr: (group by (job) (last_over_time(up{job=~".*graft.*"}[1d])) unless on (job) up{job=~".*graft.*"}) or on () absent(up{job=~".*graft.*"})
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: 'Prometheus has no targets for {{ or $labels.job "Graft" }}: check the nodes and service discovery' }
 
       # Only with authentication. A witness never serves users, and a halted node raises GraftApplyStopped.
       - alert: GraftNodeUnavailable

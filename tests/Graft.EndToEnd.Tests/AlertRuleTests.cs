@@ -12,10 +12,12 @@ public sealed class AlertRuleTests
 
     private static readonly string Rules = Path.Join(SourceTree.Root, "deploy", "alerts.yaml");
 
+    private static readonly Series Up = new("up", "1x35");
+
     // The alerts that must fire after 35 minutes, without their prefix, and the series that cause them.
     private static readonly (string Alerts, Series[] Input)[] Cases =
     [
-        ("", [new("up", "1x35"), .. HealthGauges.Kinds.SelectMany(static kind => State(kind.Id, 0))]),
+        ("", [Up, .. HealthGauges.Kinds.SelectMany(static kind => State(kind.Id, 0))]),
         ("", State("single-voter", 1)),
         ("", [.. State("no-quorum", 3), .. State("no-quorum", 0, "b")]),
         ("", [new("graft_accounts_unavailable", "1x35", "graft_state=\"witness\"")]),
@@ -50,6 +52,7 @@ public sealed class AlertRuleTests
         ("ApplicationStopped", [.. State("application", 3), new("graft_program_maintenance", "1x35")]),
         ("ApplyStopped", [new("graft_group_halted", "1x35")]),
         ("NodeDown", [new("up", "0x35")]),
+        ("TargetsMissing", [new("up", "1x20 stale")]),
         ("NodeUnavailable", [new("graft_accounts_unavailable", "1x35", "graft_state=\"opening\"")]),
         ("LinkDown", [new("graft_link_connected", "0x35")]),
         ("MemoryShort", [new("graft_memory_refusals_total", "0+1x35")]),
@@ -65,14 +68,16 @@ public sealed class AlertRuleTests
     [Fact]
     public Task Each_fault_fires_exactly_its_alerts() =>
         RunAsync(
-            Cases.SelectMany(static (each, job) => each.Input.Select(series => series.In($"{job}"))),
+            Cases.SelectMany(static (each, job) => each.Input.Select(series => series.In($"graft-{job}"))),
             $"group by (job, alertname) ({Firing})",
             Cases.SelectMany(
-                static (each, job) =>
-                    NamesIn(each.Alerts)
-                        .Select(name => $"job=\"{(name == "GraftNodeDown" ? "graft" : job)}\",alertname=\"{name}\"")
+                static (each, job) => NamesIn(each.Alerts).Select(name => $"job=\"graft-{job}\",alertname=\"{name}\"")
             )
         );
+
+    [Fact]
+    public Task An_alert_fires_if_Graft_has_never_had_a_target() =>
+        RunAsync([Up.In("other")], $"group by (alertname) ({Firing})", ["alertname=\"GraftTargetsMissing\""]);
 
     [Fact]
     public Task Every_condition_that_is_not_ok_fires_an_alert()
@@ -86,7 +91,7 @@ public sealed class AlertRuleTests
         ];
 
         return RunAsync(
-            all.SelectMany(static each => each.Input.Select(series => series.In(each.Job))),
+            all.SelectMany(static each => each.Input.Select(series => series.In(each.Job))).Append(Up.In("graft")),
             $"group by (job) ({Firing})",
             all.Select(static each => $"job=\"{each.Job}\"")
         );
@@ -151,9 +156,8 @@ public sealed class AlertRuleTests
 
     private sealed record Series(string Name, string Values, string Labels = "", string Instance = "a")
     {
-        // Each case is a job of its own, so one run evaluates them all. The rule about scrapes names its job.
+        // Each case is a job of its own, so one run evaluates them all.
         internal string In(string job) =>
-            $"{{ series: '{Name}{{job=\"{(Name == "up" ? "graft" : job)}\",instance=\"{job}{Instance}\",{Labels}}}', "
-            + $"values: '{Values}' }}";
+            $"{{ series: '{Name}{{job=\"{job}\",instance=\"{job}{Instance}\",{Labels}}}', " + $"values: '{Values}' }}";
     }
 }
