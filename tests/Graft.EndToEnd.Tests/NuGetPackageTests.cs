@@ -1,3 +1,5 @@
+using System.IO.Compression;
+using System.Xml.Linq;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
@@ -21,6 +23,33 @@ public sealed class NuGetPackageTests : IDisposable
 
     private readonly CancellationTokenSource _bound = HangLimit.Start();
     private readonly PageSession _session = PackageSession.Create();
+
+    [Fact]
+    public void The_packages_depend_on_each_others_exact_version()
+    {
+        string version = typeof(GraftNode).Assembly.GetName().Version!.ToString(3);
+
+        string[] ranges =
+        [
+            .. from package in Directory.EnumerateFiles(Prepared.PathOf("nuget"), $"*.{version}.nupkg")
+            from element in ReadManifest(package).Descendants()
+            where
+                element.Name.LocalName == "dependency"
+                && element.Attribute("id")!.Value.StartsWith("Graft", StringComparison.Ordinal)
+            select element.Attribute("version")!.Value,
+        ];
+
+        Assert.Equal([$"[{version}]"], ranges.Distinct(StringComparer.Ordinal));
+
+        static XDocument ReadManifest(string package)
+        {
+            using ZipArchive archive = ZipFile.OpenRead(package);
+            using Stream manifest = archive
+                .Entries.Single(static entry => Path.GetExtension(entry.Name) == ".nuspec")
+                .Open();
+            return XDocument.Load(manifest);
+        }
+    }
 
     [Fact]
     public async Task The_embedding_tutorial_works_with_packages()
