@@ -21,7 +21,7 @@ cpu: 100m
 memory: 256Mi
 memoryLimit: 2Gi
 # A node's memory budget, such as 1536Mi (docs/operations/memory.md). Leave empty to use memoryLimit. A lower budget
-# leaves room for commands that run in the pod, such as graft restore.
+# leaves room for commands that run in the pod, such as graft restore. A node reduces a higher one to memoryLimit.
 memoryBudget: ""
 
 # Continuous backup (docs/operations/continuous-backup.md).
@@ -47,7 +47,8 @@ serviceAccount:
 # replicas.
 restartWaitSeconds: 600
 
-# Additional arguments of graft start, such as [--webhook-host, hooks.example.org].
+# Additional arguments of graft start, such as [--webhook-host, hooks.example.org]. Each must be a string, so quote
+# numbers, "on" and "off".
 extraArgs: []
 # Additional items for the nodes' env, volumes and volumeMounts, in the format of a pod specification.
 extraEnv: []

@@ -32,11 +32,43 @@ public sealed class StatusGateTests
         });
 
     [Fact]
+    public void A_node_that_is_down_can_be_stopped_but_no_other() =>
+        Play(async () =>
+        {
+            await _cluster.StopAsync("c");
+
+            Assert.Equal("OK c:4001 can be stopped\n", await RunAsync(0, "--can-stop c:4001 --wait 3s"));
+            Assert.Matches("\"canStop\":false.*would stop", await RunAsync(8, "--can-stop b:4001 --wait 3s --json"));
+        });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_nodes_own_fault_prevents_its_restart_but_not_its_stop(bool sendsReport)
+    {
+        NodeVitals[] vitals = [new() { Name = "n0" }, new() { Name = "n1" }];
+        NodeVitals broken = CredentialFileRules.ConfigurationProblem.Set(
+            new() { Name = "n2", Version = "0.5.0" },
+            "invalid"
+        );
+        ClusterFacts facts = SampleHealth.Facts("n0 n1 n2", [.. vitals, broken]);
+        MemberFacts third = sendsReport ? facts.Members[2] : facts.Members[2] with { Vitals = null };
+        facts = new ClusterFacts(facts.Membership, [.. facts.Members.Take(2), third], facts.Default);
+
+        var health = HealthReport.Evaluate(facts);
+
+        Assert.Contains(health.ForRestart(facts.Members[2].Id), static each => each.FailsCheck);
+        Assert.DoesNotContain(health.ForStop(facts.Members[2].Id), static each => each.FailsCheck);
+        Assert.Equal(!sendsReport, health.ForStop(facts.Members[1].Id).Any(static each => each.FailsCheck));
+    }
+
+    [Fact]
     public void Bad_arguments_fail_without_waiting() =>
         Play(async () =>
         {
             await RunAsync(6, "--can-restart nobody --wait 5h");
             await RunAsync(2, "--can-restart --check");
+            await RunAsync(2, "--can-stop b:4001 --can-restart");
             await RunAsync(2, "--wait 5h");
             await RunAsync(2, "--check --wait soon");
         });

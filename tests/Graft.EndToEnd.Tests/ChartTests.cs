@@ -88,6 +88,8 @@ public sealed class ChartTests : IDisposable
     [InlineData("archive: { url: /backups/graft, days: 0 }", "days")]
     [InlineData("serviceAccount: { annotations: { a: b } }", "requires serviceAccount.create")]
     [InlineData("memoryBudget: much", "memoryBudget")]
+    [InlineData("extraArgs: [--leader-priority, 1000000]", "extraArgs")]
+    [InlineData("extraArgs: [--foreign-keys, off]", "extraArgs")]
     [InlineData("extraEnv: { GRAFT_UI: readonly }", "extraEnv")]
     public async Task Invalid_values_are_rejected(string values, string expected)
     {
@@ -138,13 +140,14 @@ public sealed class ChartTests : IDisposable
 
         await pods.StopAsync(0);
         await pods.ExecAsync(1, "until graft status | grep -q '2/3 voters up'; do sleep 0.2; done");
+        Assert.Contains("OK graft-0 can be stopped", await pods.RunPreStopHookAsync(0), StringComparison.Ordinal);
         Task<string> hook = pods.RunPreStopHookAsync(2);
         await Poll.UntilAsync(() =>
-            hook.IsCompleted || pods.Said.Contains("graft-2 can't be restarted", StringComparison.Ordinal)
+            hook.IsCompleted || pods.Said.Contains("graft-2 can't be stopped", StringComparison.Ordinal)
         );
         Assert.False(hook.IsCompleted, pods.Said);
         pods.Start(0);
-        Assert.Contains("OK graft-2 can be restarted", await hook, StringComparison.Ordinal);
+        Assert.Contains("OK graft-2 can be stopped", await hook, StringComparison.Ordinal);
     }
 
     private static async Task CreateSecretsAsync(Pods pods)

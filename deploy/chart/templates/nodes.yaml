@@ -81,7 +81,7 @@ spec:
             {{- end }}
             {{- if $archive.url }}
             - { name: GRAFT_ARCHIVE, value: {{ quote $archive.url }} }
-            - { name: GRAFT_ARCHIVE_DAYS, value: {{ $archive.days | default 30 | quote }} }
+            - { name: GRAFT_ARCHIVE_DAYS, value: {{ $archive.days | default 30 | int | quote }} }
             {{- end }}
             {{- if $archive.keySecretName }}
             - { name: GRAFT_ARCHIVE_KEY, value: /archive-key/key }
@@ -107,8 +107,11 @@ spec:
                   - /bin/sh
                   - -c
                   - |
+                    # Release 0.4.0 has only the stricter check, which a broken node never passes.
+                    check=--can-restart
+                    case $(graft status --help) in *--can-stop*) check=--can-stop ;; esac
                     failures=0
-                    until graft status --can-restart "$HOSTNAME" --wait 5s; do
+                    until graft status $check "$HOSTNAME" --wait 5s; do
                       if [ $? = 8 ] && graft status; then failures=0; else failures=$((failures + 1)); fi
                       # One failure may be only an election.
                       [ $failures -lt 3 ] || exit 0
@@ -116,7 +119,7 @@ spec:
           {{- end }}
           # A node is live while it waits for a cluster or copies a large database, and ready once it serves requests.
           livenessProbe:
-            # A hung node never passes the restart check, so don't wait for the hook.
+            # A hung node is of no use to the cluster, so don't wait for the hook.
             terminationGracePeriodSeconds: 30
             httpGet:
               path: /livez

@@ -3,7 +3,7 @@ using Graft.Network;
 
 namespace Graft.Cli;
 
-/// <summary><c>graft status --can-restart</c>, and the waiting for it or for <c>--check</c>.</summary>
+/// <summary>The checks <c>--can-restart</c> and <c>--can-stop</c>, and the waiting for any status check.</summary>
 internal static class StatusGate
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -61,11 +61,13 @@ internal static class StatusGate
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
     /// <param name="node">The member's name, address or ID, or null for any one member.</param>
+    /// <param name="onlyStops">Whether the named member needn't be able to start again.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     internal static async Task<Result> CheckRestartAsync(
         Invocation run,
         Connection connection,
         string? node,
+        bool onlyStops,
         CancellationToken cancellation
     )
     {
@@ -75,29 +77,30 @@ internal static class StatusGate
             cancellation
         );
         string suffix = run.Seeds.CommandSuffix;
-        IReadOnlyList<Condition> conditions = view is null
-            ? ClusterHealth.Of(seen!, suffix).ForRestart(null)
-            : ClusterHealth
-                .Of(view, vitals, suffix)
-                .ForRestart(node is null ? null : NodeNames.FindMember(view, node).Node);
+        HealthReport health = view is null ? ClusterHealth.Of(seen!, suffix) : ClusterHealth.Of(view, vitals, suffix);
+        IReadOnlyList<Condition> conditions =
+            view is null || node is null ? health.ForRestart(null)
+            : onlyStops ? health.ForStop(NodeNames.FindMember(view, node).Node)
+            : health.ForRestart(NodeNames.FindMember(view, node).Node);
         string? obstacle = conditions.FirstOrDefault(static each => each.FailsCheck)?.Reason;
         if (run.IsJson)
         {
-            return new Result(JsonText.OfKind("RestartCheck", WriteJson), obstacle);
+            return new Result(JsonText.OfKind(onlyStops ? "StopCheck" : "RestartCheck", WriteJson), obstacle);
         }
 
         var checks = new Checks();
         checks.Add(conditions.Where(static each => each.State != ConditionState.Ok));
+        string action = onlyStops ? "stopped" : "restarted";
         string verdict =
-            obstacle is null ? $"OK {node ?? "any one node"} can be restarted"
+            obstacle is null ? $"OK {node ?? "any one node"} can be {action}"
             : node is null ? "WARNING not every node can be restarted safely"
-            : $"WARNING {node} can't be restarted safely";
+            : $"WARNING {node} can't be {action} safely";
         return new Result($"{verdict}\n{checks}", obstacle);
 
         void WriteJson(Utf8JsonWriter json)
         {
             json.WriteString("node", node);
-            json.WriteBoolean("canRestart", obstacle is null);
+            json.WriteBoolean(onlyStops ? "canStop" : "canRestart", obstacle is null);
             ConditionText.WriteJson(json, conditions);
         }
     }

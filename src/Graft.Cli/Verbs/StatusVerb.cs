@@ -13,40 +13,51 @@ internal static class StatusVerb
     // How long a refresh of --watch waits for voters to catch up.
     private static readonly TimeSpan WatchLagTimeout = TimeSpan.FromSeconds(1);
 
+    private static readonly Option<bool> Check = new("--check")
+    {
+        Description =
+            "Print a one-line summary, and exit with code 8 if a health condition is failing or unknown. "
+            + "graft help health lists the conditions",
+    };
+
+    private static readonly Option<string?> Restart = new("--can-restart")
+    {
+        Description =
+            "Check that the cluster can keep working without this node, and that the node would start "
+            + "again. Exit with code 8 if either check fails. If you omit the node, check each node "
+            + "separately",
+        HelpName = "node",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private static readonly Option<string?> Stop = new("--can-stop")
+    {
+        Description = "Check only that the cluster can keep working without this node, which may be down or broken",
+        HelpName = "node",
+    };
+
+    private static readonly Option<string?> Wait = new("--wait")
+    {
+        Description = "Repeat --check, --can-restart or --can-stop until it passes, for at most this long",
+        HelpName = "time",
+    };
+
+    private static readonly Option<bool> Watch = new("--watch", "-w")
+    {
+        Description = "Refresh until Ctrl+C. If the output is piped, print one line per refresh",
+    };
+
+    private static readonly Option<string?> Interval = new("--interval")
+    {
+        Description = "Refresh interval for --watch (default 1s)",
+        HelpName = "time",
+    };
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var check = new Option<bool>("--check")
-        {
-            Description =
-                "Print a one-line summary, and exit with code 8 if a health condition is failing or unknown. "
-                + "graft help health lists the conditions",
-        };
-        var restart = new Option<string?>("--can-restart")
-        {
-            Description =
-                "Check that the cluster can keep working without this node, and that the node would start "
-                + "again. Exit with code 8 if either check fails. If you omit the node, check each node "
-                + "separately",
-            HelpName = "node",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var wait = new Option<string?>("--wait")
-        {
-            Description = "Repeat --check or --can-restart until it passes, for at most this long",
-            HelpName = "time",
-        };
-        var watch = new Option<bool>("--watch", "-w")
-        {
-            Description = "Refresh until Ctrl+C. If the output is piped, print one line per refresh",
-        };
-        var interval = new Option<string?>("--interval")
-        {
-            Description = "Refresh interval for --watch (default 1s)",
-            HelpName = "time",
-        };
         var verb = new GraftVerb("status", "Show cluster health", VerbGroup.Administration)
         {
-            Options = { check, restart, wait, watch, interval },
+            Options = { Check, Restart, Stop, Wait, Watch, Interval },
             Examples =
             [
                 "graft status",
@@ -57,39 +68,48 @@ internal static class StatusVerb
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
-            (bool isCheck, bool isRestart) = (run.Typed.GetValue(check), run.Typed.GetResult(restart) is not null);
-            string? limit = run.Typed.GetValue(wait);
-            if (isRestart && (isCheck || run.Typed.GetValue(watch)))
+            (bool isCheck, bool isRestart) = (run.Typed.GetValue(Check), run.Typed.GetResult(Restart) is not null);
+            string? limit = run.Typed.GetValue(Wait);
+            if (isRestart && (isCheck || run.Typed.GetValue(Watch)))
             {
                 throw Failure.Usage("--can-restart can't be combined with --check or --watch");
             }
 
-            if (limit is not null && (!(isCheck || isRestart) || run.Typed.GetValue(watch)))
+            string? stopping = run.Typed.GetValue(Stop);
+            bool isStop = stopping is not null;
+            if (isStop && (isCheck || isRestart || run.Typed.GetValue(Watch)))
             {
-                throw Failure.Usage("--wait requires --check or --can-restart, without --watch");
+                throw Failure.Usage("--can-stop can't be combined with --can-restart, --check or --watch");
+            }
+
+            bool isGate = isCheck || isRestart || isStop;
+            if (limit is not null && (!isGate || run.Typed.GetValue(Watch)))
+            {
+                throw Failure.Usage("--wait requires --check, --can-restart or --can-stop, without --watch");
             }
 
             await using var connection = new Connection(run);
-            if (run.Typed.GetValue(watch))
+            if (run.Typed.GetValue(Watch))
             {
-                TimeSpan pause = run.Typed.GetValue(interval) is { } typed
+                TimeSpan pause = run.Typed.GetValue(Interval) is { } typed
                     ? Invocation.ReadDuration(typed, "--interval")
                     : TimeSpan.FromSeconds(1);
                 return await WatchAsync(run, connection, pause, cancellation);
             }
 
-            if (!isCheck && !isRestart)
+            if (!isGate)
             {
                 return await ShowAsync(run, connection, cancellation);
             }
 
+            string? node = stopping ?? run.Typed.GetValue(Restart);
             return await StatusGate.RunAsync(
                 run,
                 limit is null ? TimeSpan.Zero : Invocation.ReadDuration(limit, "--wait"),
                 () =>
                     isCheck
                         ? CheckAsync(run, connection, cancellation)
-                        : StatusGate.CheckRestartAsync(run, connection, run.Typed.GetValue(restart), cancellation),
+                        : StatusGate.CheckRestartAsync(run, connection, node, isStop, cancellation),
                 cancellation
             );
         });

@@ -26,6 +26,18 @@ internal static class EvidenceRules
     /// <summary>Returns whether a report has only the library's facts, because its server isn't up yet.</summary>
     internal static bool IsStarting(NodeVitals? vitals) => vitals is { Version: "" } && vitals.Facts != FactSet.Empty;
 
+    /// <summary>Returns the condition for missing evidence about the voters, or null if there is none.</summary>
+    /// <param name="facts">The cluster.</param>
+    /// <param name="except">A member whose state doesn't matter.</param>
+    internal static Condition? OfVoters(ClusterFacts facts, MemberFacts? except = null) =>
+        FindGap(facts, [.. facts.Members.Where(member => member.Member.IsVoter && member != except)]) is { } gap
+            ? Gap.Unknown($"the fault tolerance can't be verified: {gap}", Retry) with
+            {
+                Summary = gap,
+                Hint = "",
+            }
+            : null;
+
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
     {
         if (facts.Default.View is null && !facts.HearsLeader)
@@ -33,20 +45,13 @@ internal static class EvidenceRules
             yield break;
         }
 
-        List<MemberFacts> silent = [.. facts.Members.Where(static member => member is { IsUp: true, Vitals: null })];
-        List<MemberFacts> needed = silent.FindAll(static member =>
-            member is { Member.IsVoter: true, IsOutOfReach: false }
-        );
-        if (FindGap(facts, needed) is { } gap)
+        if (OfVoters(facts) is { } gap)
         {
-            yield return Gap.Unknown($"the fault tolerance can't be verified: {gap}", Retry) with
-            {
-                Summary = gap,
-                Hint = "",
-            };
+            yield return gap;
         }
 
-        foreach (MemberFacts member in silent.Where(member => !needed.Contains(member)))
+        List<MemberFacts> silent = [.. facts.Members.Where(static member => member is { IsUp: true, Vitals: null })];
+        foreach (MemberFacts member in silent.Where(static member => !OwesReport(member)))
         {
             yield return Gap.Warning($"failed to get a health report from {member.Name}", Retry).On(member);
         }
@@ -65,15 +70,18 @@ internal static class EvidenceRules
         }
     }
 
-    private static string? FindGap(ClusterFacts facts, List<MemberFacts> unreported)
+    private static bool OwesReport(MemberFacts member) =>
+        member is { IsUp: true, Vitals: null, Member.IsVoter: true, IsOutOfReach: false };
+
+    private static string? FindGap(ClusterFacts facts, List<MemberFacts> voters)
     {
+        List<MemberFacts> unreported = voters.FindAll(OwesReport);
         List<GroupFacts> unverified = facts.Groups.FindAll(static group => group.Unverified.Count > 0);
-        MemberFacts? slow = facts.Members.FirstOrDefault(member =>
-            member is { IsUp: true, Member.IsVoter: true }
-            && unverified.Exists(group => group.Unverified.Contains(member.Id))
+        MemberFacts? slow = voters.Find(member =>
+            member.IsUp && unverified.Exists(group => group.Unverified.Contains(member.Id))
         );
-        ClusterFacts.Report? starting = facts.Reports.Find(static each =>
-            each.Member.Member.IsVoter && IsStarting(each.Vitals)
+        ClusterFacts.Report? starting = facts.Reports.Find(each =>
+            voters.Contains(each.Member) && IsStarting(each.Vitals)
         );
         return facts.Default.View is null ? "the leader didn't report the members' progress"
             : unreported.Count > 0 ? $"no health report from {MemberText.Names(unreported)}"

@@ -120,6 +120,10 @@ internal sealed class HealthReport
     internal IReadOnlyList<Condition> ForRestart(NodeId? node) =>
         [.. RestartRules.Evaluate(Facts, _conditions, _capacity, node)];
 
+    /// <summary>Returns the conditions for stopping a member, which needn't be able to start again.</summary>
+    internal IReadOnlyList<Condition> ForStop(NodeId node) =>
+        [.. RestartRules.EvaluateStop(Facts, _conditions, _capacity, node)];
+
     private ConditionState Worst(Func<Condition, bool> counts)
     {
         ConditionState worst = ConditionState.Ok;

@@ -9,7 +9,7 @@ internal static class RestartRules
         "restart",
         HealthQuestion.Restart,
         "Some group can't write without the node, or the node has the only copy of the latest writes. Only "
-            + "`--can-restart` reports this.",
+            + "`--can-restart` and `--can-stop` report this.",
         "Wait until the other voters are up and have caught up. With fewer than three voters, plan for downtime."
     );
 
@@ -34,7 +34,7 @@ internal static class RestartRules
         ];
         if (node is { } id && facts.Find(id) is null)
         {
-            own.Add(Spare.Unknown($"{id} is not a member of this cluster"));
+            own.Add(NotMember(id));
         }
 
         // A rolling restart must not move on before the previous node is back, even if the cluster could spare two.
@@ -55,7 +55,46 @@ internal static class RestartRules
         );
     }
 
+    /// <summary>Decides only whether the other members can do without this one, whatever state it is in.</summary>
+    internal static IEnumerable<Condition> EvaluateStop(
+        ClusterFacts facts,
+        List<Condition> conditions,
+        WriteCapacity capacity,
+        NodeId node
+    )
+    {
+        if (facts.Find(node) is not { } member)
+        {
+            return [NotMember(node)];
+        }
+
+        Condition own = OfAbsence(facts, capacity, member).On(member);
+        IEnumerable<Condition> others = conditions.Where(condition =>
+            condition.FailsCheck
+            && condition.Node != node
+            && condition.Kind != EvidenceRules.Gap
+            && (BlocksAll(condition.Kind) || (own.FailsCheck && WeakensVoter(condition)))
+        );
+        return EvidenceRules.OfVoters(facts, except: member) is { } gap ? [own, gap, .. others] : [own, .. others];
+    }
+
+    private static Condition NotMember(NodeId node) => Spare.Unknown($"{node} is not a member of this cluster");
+
     private static Condition Of(ClusterFacts facts, WriteCapacity capacity, MemberFacts member)
+    {
+        Condition absence = OfAbsence(facts, capacity, member);
+        if (absence.FailsCheck || member.Vitals is not null)
+        {
+            return absence;
+        }
+
+        string reason = $"the cluster can spare {member.Name}, but that node's files can't be checked";
+        return member is { IsUp: true, IsOutOfReach: true }
+            ? Spare.Warning(reason)
+            : Spare.Unknown(reason, "if the node is down, start it, and read its log if it exits again");
+    }
+
+    private static Condition OfAbsence(ClusterFacts facts, WriteCapacity capacity, MemberFacts member)
     {
         List<GroupFacts> needing = facts.Groups.FindAll(group =>
             group.View?.Find(member.Id) is { Member.IsVoter: true } && !capacity.CanCommit(group, without: member)
@@ -73,15 +112,7 @@ internal static class RestartRules
             );
         }
 
-        if (member.Vitals is null)
-        {
-            string reason = $"the cluster can spare {member.Name}, but that node's files can't be checked";
-            return member is { IsUp: true, IsOutOfReach: true }
-                ? Spare.Warning(reason)
-                : Spare.Unknown(reason, "if the node is down, start it, and read its log if it exits again");
-        }
-
-        return member.Vitals.IsSingleCopy == true
+        return member.Vitals?.IsSingleCopy == true
             ? Spare.Failing($"{member.Name} has the only copy of the latest writes")
             : Spare.Ok($"the cluster can spare {member.Name}");
     }
