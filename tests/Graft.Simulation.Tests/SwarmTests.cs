@@ -64,6 +64,17 @@ public sealed class SwarmTests
     ) => Assert.Equal(planted, KillTable.Plant(configuration, new KillTable.Bug("Graft", "TimeGoesBack", "O04")));
 
     [Fact]
+    public void Each_planted_bug_is_in_exactly_one_part()
+    {
+        Arguments[] parts = [Parse("1/3")!, Parse("2/3")!, Parse("3/3")!];
+
+        Assert.All(Enumerable.Range(0, 7), bug => Assert.Single(parts, part => part.IsInPart(bug)));
+        Assert.All((string[])["0/3", "4/3", "1/0", "1"], static text => Assert.Null(Parse(text)));
+
+        static Arguments? Parse(string part) => Arguments.Parse(["--kill-table", "--part", part], out _);
+    }
+
+    [Fact]
     public void A_build_property_that_is_not_the_first_argument_is_rejected()
     {
         Assert.Null(Arguments.Parse(["--layer", "core", "--seeds", "1", "-p:PlantedBug=NoNoOp"], out string? problem));

@@ -11,7 +11,7 @@ internal sealed class Arguments
                        [--rot] [--effects] [--write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
                ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk|rollout] [--budget-seeds K]
-                       [--budget SECONDS] [--only NAME,...]
+                       [--budget SECONDS] [--only NAME,...] [--part I/N]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
                                core     the consensus core on simulated hosts
@@ -42,6 +42,7 @@ internal sealed class Arguments
           --kill-table       check that the simulator finds each planted bug of the layer (mutation testing)
           --budget-seeds K   with --kill-table: the maximum number of seeds per planted bug
           --only NAME,...    with --kill-table: check only these planted bugs
+          --part I/N         with --kill-table: divide the planted bugs into N parts, and check only part I
         """;
 
     private const int EffectsEach = 4;
@@ -110,6 +111,9 @@ internal sealed class Arguments
 
     internal string? Only { get; private set; }
 
+    /// <summary>Which part of the planted bugs to check, counted from 1, and the number of parts.</summary>
+    internal (int Number, int Count) Part { get; private set; } = (1, 1);
+
     /// <summary>Whether to search for a smaller set of faults that still fails the seed.</summary>
     internal bool IsShrinking { get; private set; }
 
@@ -121,6 +125,9 @@ internal sealed class Arguments
 
     /// <summary>Returns whether a seed uses effects replication.</summary>
     internal bool UsesEffects(ulong seed) => ForcesEffects || IsEffectsSeed(seed);
+
+    /// <summary>Returns whether <c>--part</c> selects the planted bug at this index.</summary>
+    internal bool IsInPart(int index) => index % Part.Count == Part.Number - 1;
 
     /// <returns>
     /// The arguments, or null if they are invalid, in which case <c>problem</c> is the error message.
@@ -184,6 +191,10 @@ internal sealed class Arguments
                     problem = value is null
                         ? "--only requires the name of a planted bug. The names are in the Planted*.cs files under src."
                         : null;
+                    i++;
+                    break;
+                case "--part":
+                    arguments.Part = Fraction(value, ref problem);
                     i++;
                     break;
                 case "--faults":
@@ -267,6 +278,15 @@ internal sealed class Arguments
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,
         };
+    }
+
+    private static (int Number, int Count) Fraction(string? value, ref string? problem)
+    {
+        string[] numbers = value?.Split('/', 2) ?? [];
+        ulong count = Number("N in --part I/N", numbers.ElementAtOrDefault(1), 1, 1000, ref problem);
+        return problem is null
+            ? ((int)Number("I in --part I/N", numbers[0], 1, count, ref problem), (int)count)
+            : default;
     }
 
     private static HashSet<int>? Numbers(string word, string? value, ref string? problem)

@@ -62,7 +62,7 @@ internal sealed partial class KillTable
             bugs = [.. bugs.Where(bug => wanted.Contains(bug.Name, StringComparer.Ordinal))];
         }
 
-        return new KillTable(arguments, root).Try(bugs);
+        return new KillTable(arguments, root).Try([.. bugs.Where((_, index) => arguments.IsInPart(index))]);
     }
 
     private int Try(Bug[] bugs)
