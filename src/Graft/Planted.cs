@@ -22,6 +22,7 @@ internal static partial class Planted
     internal const bool AtLeastIgnoresIndex = Id == nameof(AtLeastIgnoresIndex); // C05
     internal const bool WitnessAnswersReads = Id == nameof(WitnessAnswersReads); // J02
     internal const bool LeaseReadsUnconfirmed = Id == nameof(LeaseReadsUnconfirmed); // C06
+    internal const bool PublishedLeaseOutlivesTransfer = Id == nameof(PublishedLeaseOutlivesTransfer); // C07
     internal const bool FollowersReadAlone = Id == nameof(FollowersReadAlone); // C10
     internal const bool ReadsNeverExpire = Id == nameof(ReadsNeverExpire); // C11
     internal const bool ReadsTrustOwnCommit = Id == nameof(ReadsTrustOwnCommit); // C10

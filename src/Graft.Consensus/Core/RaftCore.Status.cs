@@ -153,7 +153,4 @@ public sealed partial class RaftCore
 
         return members.MoveToImmutable();
     }
-
-    private Instant LeaseEnd(LeaderState leader) =>
-        leader.Rounds.StartedAt(leader.Tracker.ConfirmedRound()) + _options.LeaseOf(_shortestTimeout);
 }

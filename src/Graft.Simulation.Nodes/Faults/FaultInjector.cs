@@ -116,7 +116,7 @@ internal sealed class FaultInjector(
 
                 break;
             case NodeFault.Transfer when cluster.Nodes.Count > 1 && cluster.Leading is { Running: { } leader } leading:
-                leading.Process!.Start(() => admin.TransferAsync(leading, leader));
+                sequences.Transfer(leading, leader);
                 break;
             case NodeFault.Join when cluster.Nodes.Count < SimulatedCluster.MachinesMax:
                 membershipFaults.AddMember();

@@ -12,6 +12,7 @@ internal sealed class FaultSequences(
     SimulatedCluster cluster,
     NodeLifecycle lifecycle,
     AdminRequests admin,
+    CheckedRequests requests,
     NetworkFaults networkFaults,
     DiskFaults diskFaults
 )
@@ -88,6 +89,35 @@ internal sealed class FaultSequences(
                 }
 
                 await loop.DelayAsync(TimeSpan.FromMilliseconds(3));
+            }
+        });
+    }
+
+    // Transfers leadership. Sometimes the old leader hears nothing of its successor, and keeps receiving lease reads.
+    internal void Transfer(SimulatedNode node, GraftNode leader)
+    {
+        SimulatedProcess process = node.Process!;
+        process.Start(() => admin.TransferAsync(node, leader));
+        SeededRandom random = streams.Faults.Fork();
+        if (!random.Chance(400))
+        {
+            return;
+        }
+
+        TimeSpan length = options.ElectionTimeout;
+        log.Trace(node.Name, $"can't receive from any node for {length.TotalMilliseconds} ms");
+        networkFaults.Cut(
+            [.. cluster.Nodes.Where(other => other != node).Select(other => (other.Name, node.Name))],
+            length
+        );
+        process.Start(async () =>
+        {
+            for (int i = 0; i < 16 && !phase.AreCallersDone && node.Running == leader; i++)
+            {
+                await requests.ReadAsync(process, length, ReadConsistency.Lease, random, async query =>
+                    await leader.Group().QueryAsync(query, ReadConsistency.Lease, length, CancellationToken.None)
+                );
+                await Task.Delay(length / 32, process.Time, CancellationToken.None);
             }
         });
     }

@@ -73,6 +73,7 @@ public sealed class NodeWorld
             _cluster,
             _lifecycle,
             admin,
+            requests,
             networkFaults,
             diskFaults
         );

@@ -94,7 +94,8 @@ internal sealed class GroupReads
             throw new ReadFailedException(RejectReason.Stopping, reason);
         }
 
-        Instant deadline = _services.Clock.Now + (timeout > TimeSpan.Zero ? timeout : _settings.DefaultTimeout);
+        Instant now = _services.Clock.Now;
+        Instant deadline = now + (timeout > TimeSpan.Zero ? timeout : _settings.DefaultTimeout);
         var read = new PendingRead(consistency, query, deadline, cancellation)
         {
             Visit = visit,
@@ -106,7 +107,11 @@ internal sealed class GroupReads
         _meters.Begin(read);
         ValueTask<QueryResult> task = read.Task;
         read.ListenToCancellation();
-        if (consistency.Kind == ReadConsistencyKind.Local || Planted.StrongReadsServedLocally)
+        if (
+            consistency.Kind == ReadConsistencyKind.Local
+            || IsFreshUnderLease(read, now)
+            || Planted.StrongReadsServedLocally
+        )
         {
             _applier.Submit(read);
         }
@@ -118,6 +123,13 @@ internal sealed class GroupReads
         return task;
     }
 
+    // A read that must wait or fail is left to the next turn.
+    private bool IsFreshUnderLease(PendingRead read, Instant now) =>
+        read is { Consistency.Kind: ReadConsistencyKind.Lease, IsConfirmationOnly: false }
+        && _view.Lease.FindReadIndex(now, _services.Peers.ShortestTimeout) is { } index
+        && index <= _view.Applied
+        && _view.Now is { Halted: null, Removed: null };
+
     private ReadFailedException CreateWitnessError() =>
         new(
             RejectReason.ApplyHalted,
@@ -128,6 +140,11 @@ internal sealed class GroupReads
     /// <summary>Starts the newly arrived reads.</summary>
     internal void Begin(List<PendingRead> reads, Instant now)
     {
+        if (_view.Lease.TakeUsed())
+        {
+            _core.ReportLeaseReads();
+        }
+
         foreach (PendingRead read in reads)
         {
             switch (read.Consistency.Kind)

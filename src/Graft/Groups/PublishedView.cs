@@ -20,6 +20,8 @@ internal sealed class PublishedView(GroupView first)
     /// <summary>The oldest log write that isn't durable yet, unless it waits for disk space.</summary>
     internal PendingSince LogWrite { get; } = new();
 
+    internal PublishedLease Lease { get; } = new();
+
     /// <summary>The group's state as of the last turn.</summary>
     internal GroupView Now => Volatile.Read(ref _view);
 

@@ -38,6 +38,8 @@ public sealed partial class GraftGroup
     /// <summary>A consistent view of the group's state on this node.</summary>
     internal GroupView View => _actor.View;
 
+    internal long Turns => _actor.Turns;
+
     internal NodeEvents? Events => _runtime.Events;
 
     internal GroupSessions Sessions => new(_actor);

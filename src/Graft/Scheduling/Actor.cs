@@ -16,6 +16,9 @@ internal abstract class Actor : IThreadPoolWorkItem
     private protected Actor(NodeScheduler scheduler, INodeFailure failure) =>
         (_scheduler, _failure) = (scheduler, failure);
 
+    /// <summary>The number of turns that have begun, for tests.</summary>
+    internal long Turns { get; private set; }
+
     /// <summary>Schedules a turn. Thread-safe.</summary>
     internal void Schedule()
     {
@@ -40,6 +43,7 @@ internal abstract class Actor : IThreadPoolWorkItem
     {
         // Clear the flag before the turn reads any input, so that a later request gets another turn.
         Interlocked.Exchange(ref _isRequested, 0);
+        Turns++;
         try
         {
             RunTurn();
