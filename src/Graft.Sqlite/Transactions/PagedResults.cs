@@ -36,7 +36,9 @@ internal sealed class PagedResults(Func<ulong> newId, TimeProvider time)
     {
         lock (_gate)
         {
-            return _kept.Count < KeptMax && _kept.Values.Count(entry => entry.Answer.Asker == asker) < KeptMax / 2
+            return
+                _kept.Count < KeptMax / 2
+                || (_kept.Count < KeptMax && _kept.Values.Count(entry => entry.Answer.Asker == asker) < KeptMax / 2)
                 ? null
                 : new SqlFailure(
                     SqlFailure.OfRequest,

@@ -56,6 +56,18 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         set => _mayOvertake = value;
     }
 
+    /// <summary>Whether the next request is a remote client's read.</summary>
+    internal bool IsServedReadNext
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _requests.TryPeek(out object? next) && next is PendingRead { IsServed: true };
+            }
+        }
+    }
+
     internal Instant Now => deadlines!.Now;
 
     internal void Add(object request)

@@ -41,6 +41,28 @@ public sealed class HeldThreadTests
     }
 
     [Fact]
+    public async Task An_endless_query_can_be_canceled_and_does_not_delay_the_others_of_its_event()
+    {
+        await using TestDatabase database = await OpenAsync();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        var endless = new SqlQuery([
+            new SqlStatement("WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i FROM c) SELECT count(*) FROM c"),
+        ]);
+
+        Served<string> others = await ServeAsync(async () =>
+        {
+            Task<SqlAnswer> before = QueryAsync(database).AsTask();
+            Task slow = database.Machine.QueryLocalAsync(SqlQueryCodec.ForReader(endless), stop.Token).AsTask();
+            string rows = TestDatabase.Text(await QueryAsync(database)) + TestDatabase.Text(await before);
+            await stop.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => slow);
+            return rows;
+        });
+
+        Assert.Equal("11", others.Result);
+    }
+
+    [Fact]
     public async Task A_worker_runs_the_query_of_a_thread_that_has_other_work()
     {
         await using TestDatabase database = await OpenAsync();
