@@ -185,6 +185,7 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
 
     private async Task<ulong?> OpenAsync()
     {
+        BlockedCaller.Leave();
         byte[] lifetime = BitConverter.GetBytes(options.SessionLifetime.Ticks);
         try
         {

@@ -160,6 +160,8 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private async Task<Discovery> DiscoverOnceAsync()
     {
+        BlockedCaller.Leave();
+
         // Yield, so that discovery doesn't run under the lock that joining callers take.
         await Task.Yield();
         GroupInfo? best = null;

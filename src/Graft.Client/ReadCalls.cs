@@ -30,6 +30,39 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
     {
         CallerContext.Leave();
         byte[] body = call.Encode();
+        if (nodes.FindPreferred(call.Consistency.Node, call.Consistency.PrefersLeader) is not { } line)
+        {
+            return await RetryAsync(call, body, first: null, deadline, cancellation);
+        }
+
+        Task<CallReply> outcome;
+        try
+        {
+            CallReply reply = await AttemptAsync(line, body, deadline, cancellation);
+            if (TryAccept(line, reply, out QueryResult result))
+            {
+                return result;
+            }
+
+            outcome = Task.FromResult(reply);
+        }
+        catch (CallException failure)
+        {
+            outcome = Task.FromException<CallReply>(failure);
+        }
+
+        return await RetryAsync(call, body, new Attempt(line, outcome), deadline, cancellation);
+    }
+
+    // Tries the nodes in turn, beginning with the evaluation of the attempt that has already failed, if any.
+    private async ValueTask<QueryResult> RetryAsync(
+        ReadCall call,
+        byte[] body,
+        Attempt? first,
+        Deadline deadline,
+        CancellationToken cancellation
+    )
+    {
         BackOff pause = nodes.NewBackOff();
         bool hasDiscovered = !nodes.HasLearned && await leader.DiscoverAsync(deadline, cancellation) is not null;
         NodeId? only = call.Consistency.Node;
@@ -43,9 +76,9 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         CancellationToken ended = cancellation;
         try
         {
-            while (!deadline.IsOver && !nodes.IsDisposed)
+            while (first is not null || (!deadline.IsOver && !nodes.IsDisposed))
             {
-                foreach (NodeChannel line in nodes.Candidates(only, call.Consistency.PrefersLeader))
+                foreach (NodeChannel line in ListCandidates(call.Consistency, first?.Line))
                 {
                     if (overdue?.IsRunningOn(line) == true || (last is not null && deadline.IsOver))
                     {
@@ -55,7 +88,8 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                     CallReply reply;
                     try
                     {
-                        reply = await AttemptAsync(line, body, deadline, ended);
+                        (Attempt? made, first) = (first, null);
+                        reply = made is null ? await AttemptAsync(line, body, deadline, ended) : await made.Outcome;
                     }
                     catch (CallException failure)
                     {
@@ -164,6 +198,12 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                 await overdue.DisposeAsync();
             }
         }
+    }
+
+    private NodeChannel[] ListCandidates(ReadConsistency consistency, NodeChannel? first)
+    {
+        NodeChannel[] all = nodes.Candidates(consistency.Node, consistency.PrefersLeader);
+        return first is null ? all : [first, .. all.Where(line => line != first)];
     }
 
     private ValueTask<CallReply> AttemptAsync(
@@ -276,4 +316,6 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
             _ => new ReadFailedException(failure.Reason, text),
         };
     }
+
+    private sealed record Attempt(NodeChannel Line, Task<CallReply> Outcome);
 }

@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft.Client;
 
 /// <summary>
@@ -13,10 +15,10 @@ internal static class SyncOverAsync
     internal static Task RunAsync(Func<Task> work) => CallerContext.Run(work);
 
     /// <summary>Runs the work and blocks until it completes.</summary>
-#pragma warning disable VSTHRD002 // Some framework interfaces are synchronous, and the work never needs this thread.
-    internal static T Wait<T>(Func<Task<T>> work) => RunAsync(work).GetAwaiter().GetResult();
+#pragma warning disable VSTHRD002 // Some framework interfaces are synchronous, and the task has completed.
+    internal static T Wait<T>(Func<Task<T>> work) => BlockedCaller.Run(work).GetAwaiter().GetResult();
 
     /// <summary>Runs the work and blocks until it completes.</summary>
-    internal static void Wait(Func<Task> work) => RunAsync(work).GetAwaiter().GetResult();
+    internal static void Wait(Func<Task> work) => BlockedCaller.Run(work).GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
 }

@@ -6,7 +6,7 @@ namespace Graft.Data;
 /// <summary>Executes a command or batch, which can have one open reader at a time.</summary>
 internal sealed class CommandRunner
 {
-    private readonly HashSet<CancellationTokenSource> _running = [];
+    private readonly List<CancellationTokenSource> _running = [];
     private GraftDataReader? _reader;
 
     /// <summary>Whether a reader is open.</summary>
@@ -86,6 +86,11 @@ internal sealed class CommandRunner
             work,
             static async (_, results, cancelled) =>
             {
+                if (results.OnlyQuery is { } rows)
+                {
+                    return rows.Count == 0 ? null : ResultRows.ToObject(rows[0][0]);
+                }
+
                 await using ResultCursor cursor = results;
                 object? value =
                     await cursor.NextResultAsync(cancelled) && await cursor.ReadAsync(cancelled)
@@ -116,75 +121,53 @@ internal sealed class CommandRunner
         }
     }
 
-    // Captures the parameter values immediately, because the application may change them while the call is queued.
-    private static Func<IReadOnlyList<BoundStatement>> Bind(CommandWork work)
+    private async Task<T> RunAsync<T>(
+        CommandWork work,
+        Func<GraftConnection, ResultCursor, CancellationToken, ValueTask<T>> read,
+        CancellationToken cancellation
+    )
     {
+        CallerContext.Leave();
+
+        // Capture the parameter values now, because the application may change them while the call is queued.
+        BoundStatement[] statements = [];
+        ExceptionDispatchInfo? bindFailure = null;
         try
         {
-            IReadOnlyList<BoundStatement> bound = work.Bind();
-            return () => bound;
+            statements = work.Bind();
         }
-#pragma warning disable CA1031 // Rethrown at the point where the call would have bound the parameters.
+#pragma warning disable CA1031 // Rethrown after the errors that take precedence.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            return () =>
-            {
-                ExceptionDispatchInfo.Throw(exception);
-                return [];
-            };
+            bindFailure = ExceptionDispatchInfo.Capture(exception);
         }
-    }
 
-    private Task<T> RunAsync<T>(
-        CommandWork work,
-        Func<GraftConnection, ResultCursor, CancellationToken, Task<T>> read,
-        CancellationToken cancellation
-    )
-    {
-        Func<IReadOnlyList<BoundStatement>> bound = Bind(work);
-        return (work.Connection?.Turns ?? new CallSerializer()).RunAsync(
-            () =>
-            {
-                if (IsReading)
-                {
-                    throw new InvalidOperationException(
-                        "An open reader is already associated with this command. Close it before opening a new one."
-                    );
-                }
-
-                GraftConnection connection = Open(work.Connection, work.Operation);
-                IReadOnlyList<BoundStatement> statements = bound();
-                connection.ThrowIfNotOfTransaction(work.Transaction, statements);
-                return RunAsync(connection, statements, work, read, cancellation);
-            },
-            cancellation
-        );
-    }
-
-    private async Task<T> RunAsync<T>(
-        GraftConnection connection,
-        IReadOnlyList<BoundStatement> statements,
-        CommandWork work,
-        Func<GraftConnection, ResultCursor, CancellationToken, Task<T>> read,
-        CancellationToken cancellation
-    )
-    {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        lock (_running)
-        {
-            _running.Add(running);
-        }
-
+        await (work.Connection?.Turns.EnterAsync(cancellation) ?? Task.CompletedTask);
         try
         {
-            IReadOnlyList<AnswerPart> parts = await connection.ExecuteAsync(
-                statements,
-                work.IsAtomic,
-                work.Timeout,
-                running.Token
-            );
+            if (IsReading)
+            {
+                throw new InvalidOperationException(
+                    "An open reader is already associated with this command. Close it before opening a new one."
+                );
+            }
+
+            GraftConnection connection = Open(work.Connection, work.Operation);
+            bindFailure?.Throw();
+            connection.ThrowIfNotOfTransaction(work.Transaction, statements);
+            lock (_running)
+            {
+                _running.Add(running);
+            }
+
+            AnswerPart[] parts = await connection.ExecuteAsync(statements, work.IsAtomic, work.Timeout, running.Token);
             return await read(connection, new ResultCursor(parts), running.Token);
+        }
+        catch (Exception failed) when (FailureMap.CanMap(failed))
+        {
+            throw FailureMap.Of(failed);
         }
         finally
         {
@@ -192,6 +175,8 @@ internal sealed class CommandRunner
             {
                 _running.Remove(running);
             }
+
+            work.Connection?.Turns.Exit();
         }
     }
 }

@@ -10,7 +10,7 @@ internal sealed record CommandWork(
     GraftConnection? Connection,
     GraftTransaction? Transaction,
     int Timeout,
-    Func<IReadOnlyList<BoundStatement>> Bind,
+    Func<BoundStatement[]> Bind,
     string Operation
 )
 {

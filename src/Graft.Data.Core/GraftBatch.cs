@@ -160,7 +160,7 @@ public sealed class GraftBatch : DbBatch
 
     private CommandWork Work(string operation) => new(Connection, Transaction, Timeout, Bind, operation);
 
-    private IReadOnlyList<BoundStatement> Bind() =>
+    private BoundStatement[] Bind() =>
         [.. Enumerable.Range(0, BatchCommands.Count).SelectMany(at => BatchCommands[at].Bind(at))];
 
     private Task<T> WithFailedCommandAsync<T>(Task<T> running) =>

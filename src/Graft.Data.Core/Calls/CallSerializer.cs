@@ -1,5 +1,3 @@
-using Graft.Client;
-
 namespace Graft.Data;
 
 /// <summary>
@@ -15,56 +13,60 @@ internal sealed class CallSerializer
     /// <summary>Runs a call after all earlier calls have completed.</summary>
     /// <param name="call">The call, which must not make another call on the same connection.</param>
     /// <param name="cancellation">Cancels the wait for the earlier calls.</param>
-    internal Task<T> RunAsync<T>(Func<Task<T>> call, CancellationToken cancellation = default)
+    internal async Task<T> RunAsync<T>(Func<Task<T>> call, CancellationToken cancellation = default)
     {
-        TaskCompletionSource? turn = null;
-        lock (_gate)
-        {
-            if (_isTaken)
-            {
-                turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                _waiting.Enqueue(turn);
-            }
-
-            _isTaken = true;
-        }
-
-        return SyncOverAsync.RunAsync(() => RunAsync(turn, call, cancellation));
-    }
-
-    /// <summary>Runs a call without a result after all earlier calls have completed.</summary>
-    internal Task RunAsync(Func<Task> call, CancellationToken cancellation = default) =>
-        RunAsync(
-            async () =>
-            {
-                await call();
-                return true;
-            },
-            cancellation
-        );
-
-    private async Task<T> RunAsync<T>(TaskCompletionSource? turn, Func<Task<T>> call, CancellationToken cancellation)
-    {
-        if (turn is not null)
-        {
-            await using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-                static (waiting, token) => ((TaskCompletionSource)waiting!).TrySetCanceled(token),
-                turn
-            );
-            await turn.Task;
-        }
-
+        CallerContext.Leave();
+        await EnterAsync(cancellation);
         try
         {
             return await call();
         }
         finally
         {
-            End();
+            Exit();
         }
     }
 
-    private void End()
+    /// <summary>Runs a call without a result after all earlier calls have completed.</summary>
+    internal async Task RunAsync(Func<Task> call, CancellationToken cancellation = default)
+    {
+        CallerContext.Leave();
+        await EnterAsync(cancellation);
+        try
+        {
+            await call();
+        }
+        finally
+        {
+            Exit();
+        }
+    }
+
+    /// <summary>Waits for all earlier calls. Unless the wait is canceled, <see cref="Exit"/> must follow.</summary>
+    internal async Task EnterAsync(CancellationToken cancellation)
+    {
+        TaskCompletionSource turn;
+        lock (_gate)
+        {
+            if (!_isTaken)
+            {
+                _isTaken = true;
+                return;
+            }
+
+            turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiting.Enqueue(turn);
+        }
+
+        await using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
+            static (waiting, token) => ((TaskCompletionSource)waiting!).TrySetCanceled(token),
+            turn
+        );
+        await turn.Task;
+    }
+
+    /// <summary>Lets the next call run.</summary>
+    internal void Exit()
     {
         lock (_gate)
         {

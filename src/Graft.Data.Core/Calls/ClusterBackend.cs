@@ -30,7 +30,17 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
             AnswerBytesMax = int.MaxValue,
             TimeMax = Timeout < SqlQuery.TimeCeiling ? Timeout : SqlQuery.TimeCeiling,
         };
-        return await SqlResponse.ReadAsync(await cluster.QueryAsync(query, Timeout, cancellation), cancellation);
+
+        // Later parts of the result keep this command's timeout.
+        TimeSpan timeout = Timeout;
+        SqlStream stream = await SqlStream.ReadAsync(
+            (call, level, token) => cluster.QueryAsync(call, level, timeout, token),
+            query,
+            cluster.Consistency,
+            cancellation
+        );
+        cluster.RecordResponse();
+        return await SqlResponse.ReadAsync(stream, cancellation);
     }
 
     public ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>

@@ -31,17 +31,17 @@ internal static class Telemetry
         }
     );
 
-    /// <summary>Runs a command, and records an activity and the duration if there are listeners.</summary>
-    internal static Task<T> ObserveAsync<T>(
-        Func<Task<T>> run,
-        IReadOnlyList<BoundStatement> statements,
-        GraftConnectionStringBuilder settings
-    ) => Source.HasListeners() || Duration.Enabled ? RecordAsync(run, statements, settings.Addresses[0]) : run();
+    /// <summary>Whether there are listeners.</summary>
+    internal static bool IsEnabled => Source.HasListeners() || Duration.Enabled;
 
-    private static async Task<T> RecordAsync<T>(
-        Func<Task<T>> run,
-        IReadOnlyList<BoundStatement> statements,
-        NodeAddress server
+    /// <summary>Runs a command, and records an activity and the duration.</summary>
+    internal static async ValueTask<AnswerPart[]> ExecuteAsync(
+        Session session,
+        BoundStatement[] statements,
+        bool isAtomic,
+        TimeSpan timeout,
+        NodeAddress server,
+        CancellationToken cancellation
     )
     {
         string summary = Summary(statements);
@@ -51,7 +51,7 @@ internal static class Telemetry
         string? error = null;
         try
         {
-            return await run();
+            return await session.ExecuteAsync(statements, isAtomic, timeout, cancellation);
         }
         catch (Exception failed) when (RecordError(failed, activity, out error))
         {
@@ -77,6 +77,7 @@ internal static class Telemetry
 
     private static bool RecordError(Exception failed, Activity? activity, out string error)
     {
+        failed = FailureMap.CanMap(failed) ? FailureMap.Of(failed) : failed;
         error = failed is GraftSqlException sql
             ? sql.SqliteExtendedErrorCode.ToString(CultureInfo.InvariantCulture)
             : failed.GetType().FullName!;

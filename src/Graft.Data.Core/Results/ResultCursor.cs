@@ -4,7 +4,7 @@ namespace Graft.Data;
 
 /// <summary>Iterates over a command's results, fetching further chunks of large responses as needed.</summary>
 /// <param name="parts">The responses, in order.</param>
-internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisposable
+internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
 {
     private int _part = -1;
     private int _result;
@@ -16,13 +16,19 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
     /// <summary>
     /// Whether the command includes a write. If so, cancellation is ignored and the whole response is read.
     /// </summary>
-    internal bool HasWritten { get; } = parts.Any(static part => part.HasWritten);
+    internal bool HasWritten { get; } = Array.Exists(parts, static part => part.HasWritten);
 
     /// <summary>The rows of the current result. Null before the first result and after the last.</summary>
     internal ResultRows? Rows { get; private set; }
 
     /// <summary>The number of rows changed by the statements consumed so far, or −1 if none of them writes.</summary>
     internal int RowsAffected => _changed.Count;
+
+    /// <summary>All rows, if the command is one query and its result has arrived whole; otherwise null.</summary>
+    internal SqlRows? OnlyQuery =>
+        parts is [{ Statements: [{ Text.Info.Kind: StatementKind.Read }], First.Results: [SqlRows rows], Rest: null }]
+            ? rows
+            : null;
 
     /// <summary>Advances to the next result that has columns.</summary>
     /// <exception cref="GraftSqlException">A statement failed.</exception>
@@ -99,7 +105,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
             await rest.DisposeAsync();
         }
 
-        foreach (AnswerPart part in parts.Skip(_part + 1))
+        foreach (AnswerPart part in parts[(_part + 1)..])
         {
             if (part.Rest is { } unread)
             {
@@ -142,7 +148,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
         throw parts[_part].ErrorOf((SqlFailure)_chunk.Results[0]);
     }
 
-    private async Task<SqlResult?> NextStatementAsync(CancellationToken cancellation)
+    private async ValueTask<SqlResult?> NextStatementAsync(CancellationToken cancellation)
     {
         while (true)
         {
@@ -160,7 +166,7 @@ internal sealed class ResultCursor(IReadOnlyList<AnswerPart> parts) : IAsyncDisp
                 continue;
             }
 
-            if (_part + 1 >= parts.Count)
+            if (_part + 1 >= parts.Length)
             {
                 return null;
             }

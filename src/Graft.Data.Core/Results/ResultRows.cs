@@ -139,10 +139,10 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
 
     internal bool IsDBNull(int ordinal) => Current(ordinal).IsNull;
 
-    internal object GetValue(int ordinal)
-    {
-        SqlValue value = Current(ordinal);
-        return value.Kind switch
+    internal object GetValue(int ordinal) => ToObject(Current(ordinal));
+
+    internal static object ToObject(in SqlValue value) =>
+        value.Kind switch
         {
             SqlValueKind.Integer => value.Integer,
             SqlValueKind.Real => value.Real,
@@ -150,7 +150,6 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
             SqlValueKind.Null => DBNull.Value,
             _ => StoredValue.ToBlob(value),
         };
-    }
 
     internal long GetInt64(int ordinal) => StoredValue.ToInteger(NotNull(ordinal));
 

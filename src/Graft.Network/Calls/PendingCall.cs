@@ -14,6 +14,7 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
 {
     private ManualResetValueTaskSourceCore<CallReply> _source = new() { RunContinuationsAsynchronously = true };
     private CallReply _reply;
+    private Exception? _failure;
 
     internal ulong Position { get; } = position;
 
@@ -26,6 +27,12 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
     /// <summary>How long the request keeps running after <see cref="Deadline"/>.</summary>
     internal TimeSpan Extension { get; init; }
 
+    /// <summary>The thread that waits for the call in a synchronous method, if any.</summary>
+    internal BlockedCaller? Caller { get; init; }
+
+    /// <summary>Disposed when the caller takes the outcome.</summary>
+    internal CancellationTokenRegistration Cancellation { private get; set; }
+
     internal ValueTask<CallReply> Task => new(this, _source.Version);
 
     /// <summary>Stores the response. Must be followed by one of the methods that resume the caller.</summary>
@@ -35,15 +42,38 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
     internal void ResumeHere()
     {
         _source.RunContinuationsAsynchronously = false;
-        _source.SetResult(_reply);
+        Resume();
     }
 
     /// <summary>Schedules the caller's continuation.</summary>
-    internal void ResumeElsewhere() => _source.SetResult(_reply);
+    internal void ResumeElsewhere() => Resume();
 
-    internal void Fail(Exception exception) => _source.SetException(exception);
+    internal void Fail(Exception exception)
+    {
+        _failure = exception;
+        if (Caller?.TryResume(this) != true)
+        {
+            ResumeElsewhere();
+        }
+    }
 
-    CallReply IValueTaskSource<CallReply>.GetResult(short token) => _source.GetResult(token);
+    private void Resume()
+    {
+        if (_failure is null)
+        {
+            _source.SetResult(_reply);
+        }
+        else
+        {
+            _source.SetException(_failure);
+        }
+    }
+
+    CallReply IValueTaskSource<CallReply>.GetResult(short token)
+    {
+        Cancellation.Dispose();
+        return _source.GetResult(token);
+    }
 
     ValueTaskSourceStatus IValueTaskSource<CallReply>.GetStatus(short token) => _source.GetStatus(token);
 

@@ -18,7 +18,10 @@ internal sealed class RemoteAnswer(
     /// </exception>
     /// <exception cref="QueryFailedException">The database couldn't be read.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
-    internal async IAsyncEnumerable<SqlAnswer> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    internal IAsyncEnumerable<SqlAnswer> ReadAsync(CancellationToken cancellation) =>
+        first.HasMore ? ReadPartsAsync(cancellation) : new WholeAnswer(SqlAnswerCodec.Decode(first.Bytes));
+
+    private async IAsyncEnumerable<SqlAnswer> ReadPartsAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         AnswerPart part = first;
         Task<AnswerPart>? next = null;
@@ -53,10 +56,7 @@ internal sealed class RemoteAnswer(
         }
         finally
         {
-            if (first.HasMore)
-            {
-                _ = DiscardAsync(next);
-            }
+            _ = DiscardAsync(next);
         }
     }
 

@@ -41,7 +41,7 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);
-        byte[] encoded = SqlQueryCodec.Encode(query with { Asker = null });
+        byte[] encoded = SqlQueryCodec.Encode(query.Asker is null ? query : query with { Asker = null });
         QueryResult read;
         try
         {
@@ -51,7 +51,7 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         {
             // Nodes of older releases don't support streaming, so fall back to a plain query.
             read = await ask(encoded, consistency, cancellation);
-            return new SqlStream(OneAsync(SqlAnswerCodec.Decode(read.Answer)), read.Applied);
+            return new SqlStream(new WholeAnswer(SqlAnswerCodec.Decode(read.Answer)), read.Applied);
         }
 
         ReadOnlyMemory<byte> first = RemoteCall.ReadAnswer(read.Answer, out SqlFailure? failure, out _);
@@ -61,13 +61,10 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         }
 
         var answer = new RemoteAnswer(ask, AnswerPart.Read(first));
-        return new SqlStream(CallerContext.DetachAsync(answer.ReadAsync(CancellationToken.None)), read.Applied);
+        return Of(answer.ReadAsync(CancellationToken.None), read.Applied);
     }
 
-#pragma warning disable CS1998 // There is nothing to await.
-    private static async IAsyncEnumerable<SqlAnswer> OneAsync(SqlAnswer answer)
-    {
-        yield return answer;
-    }
-#pragma warning restore CS1998
+    /// <summary>Creates a stream that never waits on its consumer's context.</summary>
+    internal static SqlStream Of(IAsyncEnumerable<SqlAnswer> pieces, LogIndex applied) =>
+        new(pieces is WholeAnswer ? pieces : CallerContext.DetachAsync(pieces), applied);
 }

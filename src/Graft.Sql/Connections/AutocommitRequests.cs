@@ -12,8 +12,23 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
     )
     {
         PragmaFlags before = memory.Pragmas;
-        SqlResponse response = await TryQueryAsync(statements, options, cancellation)
-            ?? await WriteAsync(statements, options, cancellation);
+        SqlResponse? response = null;
+        if (statements.All(MayBeQuery))
+        {
+            ConnectionRequest prepared = memory.Prepare(statements, isInTransaction: false, isFirst: true);
+            var query = new SqlQuery(prepared.Sent) { Connection = prepared.State };
+            response = memory.Accept(
+                prepared,
+                await backend.QueryAsync(query, options.HasFlag(ExecutionOptions.Streamed), cancellation)
+            );
+        }
+
+        if (response is null || NeedsWriter(statements, response))
+        {
+            await (response?.DiscardAsync() ?? default);
+            response = await WriteAsync(statements, options, cancellation);
+        }
+
         if (response.Failure is not null)
         {
             // A failed migration must not leave foreign keys off.
@@ -30,41 +45,17 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
     }
 
     // Guessing from the keywords is safe, because a query rejects any statement that writes.
-    private async ValueTask<SqlResponse?> TryQueryAsync(
-        IReadOnlyList<ConnectionStatement> statements,
-        ExecutionOptions options,
-        CancellationToken cancellation
-    )
-    {
-        if (
-            statements.Any(static each =>
-                each.Info.Writes || ConnectionPragmas.IsSet(each.Info) || each.Statement.ExpectedRowCount is not null
-            )
-        )
-        {
-            return null;
-        }
+    private static bool MayBeQuery(ConnectionStatement statement) =>
+        !statement.Info.Writes
+        && !ConnectionPragmas.IsSet(statement.Info)
+        && statement.Statement.ExpectedRowCount is null;
 
-        SqlResponse response = await memory.ExchangeAsync(
-            statements,
-            isInTransaction: false,
-            isFirst: true,
-            (sent, state) =>
-                backend.QueryAsync(
-                    new SqlQuery(sent) { Connection = state },
-                    options.HasFlag(ExecutionOptions.Streamed),
-                    cancellation
-                )
+    private static bool NeedsWriter(IReadOnlyList<ConnectionStatement> statements, SqlResponse response) =>
+        response.Failure is { Item: >= 0 } failure
+        && (
+            ResultCode.Primary(failure.Code) == ResultCode.ReadOnly
+            || (failure.Code == ResultCode.Authorization && statements[failure.Item].Info.HasArgument)
         );
-        bool needsWriter =
-            response.Failure is { Item: >= 0 } failure
-            && (
-                ResultCode.Primary(failure.Code) == ResultCode.ReadOnly
-                || (failure.Code == ResultCode.Authorization && statements[failure.Item].Info.HasArgument)
-            );
-        await (needsWriter ? response.DiscardAsync() : default);
-        return needsWriter ? null : response;
-    }
 
     private async ValueTask<SqlResponse> WriteAsync(
         IReadOnlyList<ConnectionStatement> statements,
@@ -82,31 +73,29 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
         }
 
         ConnectionStatement[] pragmas = memory.PragmasSince(PragmaFlags.None);
-        SqlResponse response = await memory.ExchangeAsync(
-            [.. pragmas, .. statements],
+        ConnectionRequest prepared = memory.Prepare(
+            pragmas.Length == 0 ? statements : [.. pragmas, .. statements],
             isInTransaction: false,
-            isFirst: true,
-            async (sent, state) =>
-            {
-                var request = new SqlRequest(sent)
-                {
-                    AllOrNothing = options.HasFlag(ExecutionOptions.Atomic),
-                    AnswerBytesMax = SqlFormat.CommandAnswerBytesMax,
-                    Connection = state,
-                };
-                try
-                {
-                    return await SendAsync(request, cancellation);
-                }
-                catch (UnknownOutcomeException)
-                {
-                    memory.LostCounters = CounterFunctions.All;
-                    memory.IsTemporaryLost =
-                        state.HasTemporary || statements.Any(static each => each.Info.CreatesTemporary);
-                    throw;
-                }
-            }
+            isFirst: true
         );
+        var request = new SqlRequest(prepared.Sent)
+        {
+            AllOrNothing = options.HasFlag(ExecutionOptions.Atomic),
+            AnswerBytesMax = SqlFormat.CommandAnswerBytesMax,
+            Connection = prepared.State,
+        };
+        SqlResponse response;
+        try
+        {
+            response = memory.Accept(prepared, await SendAsync(request, cancellation));
+        }
+        catch (UnknownOutcomeException)
+        {
+            memory.LostCounters = CounterFunctions.All;
+            memory.IsTemporaryLost =
+                prepared.State.HasTemporary || statements.Any(static each => each.Info.CreatesTemporary);
+            throw;
+        }
 
         // A transaction would ignore a statement that switches foreign keys.
         return response.First.Refusal is { Code: ResultCode.TooBig }

@@ -18,7 +18,10 @@ internal sealed record SqlResponse(SqlAnswer First, RemainingChunks? Rest = null
 
     /// <summary>Reads the first chunk of a stream.</summary>
     /// <exception cref="GraftException">The node that holds the response is unreachable.</exception>
-    internal static async ValueTask<SqlResponse> ReadAsync(SqlStream stream, CancellationToken cancellation)
+    internal static ValueTask<SqlResponse> ReadAsync(SqlStream stream, CancellationToken cancellation) =>
+        stream.Pieces is WholeAnswer whole ? new(new SqlResponse(whole.Answer)) : ReadFirstAsync(stream, cancellation);
+
+    private static async ValueTask<SqlResponse> ReadFirstAsync(SqlStream stream, CancellationToken cancellation)
     {
         var chunks = new RemainingChunks(stream.Pieces);
         SqlResponse? response = null;

@@ -16,7 +16,8 @@ namespace Graft.Sqlite;
 public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, SqlFailure? Refusal)
 {
     /// <summary>The first error, of either the whole request or a statement. Null if everything succeeded.</summary>
-    public SqlFailure? FirstFailure => Refusal ?? Results.OfType<SqlFailure>().FirstOrDefault();
+    public SqlFailure? FirstFailure =>
+        Refusal ?? (Results is [var only] ? only as SqlFailure : Results.OfType<SqlFailure>().FirstOrDefault());
 
     /// <summary>
     /// The input of <see cref="ConnectionState.After"/>. Null if the request carried no state, if it was refused, or if

@@ -37,11 +37,36 @@ public sealed class ResponseBatcherTests
     }
 
     [Fact]
-    public async Task Of_a_few_callers_only_one_resumes_on_the_reading_thread()
+    public async Task Two_callers_resume_without_the_pool()
     {
-        bool[] isInline = await DeliverAsync(ResponseBatcher.CallsMin - 1, static _ => { });
+        bool[] isInline = await DeliverAsync(2, static _ => { });
 
-        Assert.Equal([true, false, false], isInline);
+        Assert.Equal([true, true], isInline);
+    }
+
+    [Fact]
+    public async Task A_synchronous_call_releases_its_batch_without_waiting_for_the_timer()
+    {
+        var other = new TaskCompletionSource();
+        int written = 0;
+
+        bool[] isInline = await DeliverAsync(2, caller =>
+        {
+            if (caller == 1)
+            {
+                other.SetResult();
+                return;
+            }
+
+            Request();
+            _ = BlockedCaller.Run(() =>
+                other.Task.WaitAsync(HangLimit.Duration, TestContext.Current.CancellationToken)
+            );
+            written = _output.WaitForWrite();
+        });
+
+        Assert.Equal([true, false], isInline);
+        Assert.Equal(FrameHeader.Size, written);
     }
 
     [Fact]
