@@ -6,7 +6,7 @@ using Graft.Bench;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>The benchmark's tables in one cluster, and the clients that use them.</summary>
+/// <summary>The benchmark's tables in one cluster, and the clients that use them. Owns the cluster.</summary>
 internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposable
 {
     // More than either system processes.
@@ -16,6 +16,8 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
     private readonly Ledger _ledger = new();
     private readonly List<DbConnection> _connections = [];
     private readonly List<DbConnection> _leaseConnections = [];
+
+    internal IComparedCluster Cluster => cluster;
 
     private SqlClient Administrator => new(0, _connections[0], _ledger);
 
@@ -48,7 +50,7 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
             CREATE INDEX waiting ON jobs(id) WHERE state = 0
             """
         );
-        await InsertAsync("counters", "0", 0, Workload.HotRows + 10_000);
+        await InsertAsync("counters", "0", 0, Workload.Counters);
         await InsertAsync("accounts", $"i % {Workload.Branches}, 0, '{Workload.Filler}'", 0, Workload.Accounts);
         await InsertAsync("tellers", "0", 0, Workload.Tellers);
         await InsertAsync("branches", "0", 0, Workload.Branches);
@@ -96,18 +98,19 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
         }
     }
 
-    /// <summary>Checks that commits wait for the delayed link, and that the clients' connections don't.</summary>
-    internal async Task ExpectDelayAsync(int milliseconds, CancellationToken stop)
+    /// <summary>Checks that all requests take the clients' delay, and that only commits take the nodes'.</summary>
+    internal async Task ExpectDelaysAsync(int delay, int clientDelay, CancellationToken stop)
     {
+        int both = delay + clientDelay;
         Workload read = Administrator.IsPostgres ? Workload.Read : Workload.LeaseRead;
         double fastestWrite = (await MeasureAsync(Workload.Insert, 1, 0.3, stop)).Latencies.Min();
         double fastestRead = (await MeasureAsync(read, 1, 0.3, stop)).Latencies.Min();
-        if (fastestWrite < milliseconds || fastestRead >= milliseconds)
+        if (fastestWrite < both || fastestRead < clientDelay || (delay > 0 && fastestRead >= both))
         {
             throw new BenchmarkFailedException(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{cluster.Name}: only writes should take {milliseconds} ms, but a write took "
+                    $"{cluster.Name}: writes should take {both} ms and reads {clientDelay} ms, but a write took "
                         + $"{fastestWrite:0.0} ms and a read {fastestRead:0.0} ms."
                 )
             );
@@ -134,6 +137,8 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
         {
             await connection.DisposeAsync();
         }
+
+        await cluster.DisposeAsync();
     }
 
     private async Task RefillJobsAsync(double seconds)

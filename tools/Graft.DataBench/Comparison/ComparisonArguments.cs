@@ -15,25 +15,34 @@ internal sealed record ComparisonArguments
             commit after fsync on two of three nodes. Fails if the tables don't match the acknowledged operations.
             Requires Linux, and takes about 20 minutes. See docs/internals/benchmarks.md.
 
-              --workloads A,…  some of the workloads below                    (all)
-              --clients N,…    concurrent clients, each 1 to 200              (1,64)
-              --delays MS,…    round trips between the nodes, each 0 to 200   (0,30)
-              --seconds S      seconds per measurement, 0.1 to 600            (3)
-              --rounds N       number of rounds, 1 to 99                      (3)
-              --warm-up S      seconds of load before the first round         (36)
-              --postgres DIR   directory of the PostgreSQL binaries           (installed from conda-forge)
-              --graft PATH     the Graft.Cli.dll to measure                   (the one that ./graft runs)
-              --dir PATH       where to create the temporary data directory   (the system's temporary directory)
-              --help           print this help
+              --workloads A,…         some of the workloads below                   (all)
+              --clients N,…           concurrent clients, each 1 to 200             (1,64)
+              --delays MS,…           round trips between the nodes, each 0 to 200  (0,30)
+              --client-delays MS,…    round trips to the leader, each 0 to 200      (0)
+              --rows ROW,…            replaces the four options above; a row is
+                                      WORKLOAD:CLIENTS[:DELAY[:CLIENT_DELAY]]
+              --seconds S             seconds per measurement, 0.1 to 600           (3)
+              --rounds N              number of rounds, 1 to 99                     (3)
+              --warm-up S             seconds of load before the first round        (36)
+              --postgres DIR          directory of the PostgreSQL binaries          (installed from conda-forge)
+              --graft PATH            the Graft.Cli.dll to measure                  (the one that ./graft runs)
+              --baseline PATH         another build's Graft.Cli.dll to measure too
+              --baseline-client PATH  that build's Graft.Data.Core.dll              (this build's)
+              --dir PATH              where to create the data directory            (the temporary directory)
+              --help                  print this help
 
             {string.Join('\n', Workload.All.Select(static each => $"  {each.Name, -21} {each.Title}"))}
             """;
 
-    internal IReadOnlyList<Workload> Workloads { get; private init; } = Workload.All;
-
-    internal IReadOnlyList<int> Clients { get; private init; } = [1, 64];
-
-    internal IReadOnlyList<int> Delays { get; private init; } = [0, 30];
+    internal IEnumerable<ComparisonRow> Rows =>
+        ListedRows
+        ?? (
+            from delay in Delays
+            from clientDelay in ClientDelays
+            from workload in Workloads
+            from clients in Clients
+            select new ComparisonRow(workload, clients, delay, clientDelay)
+        );
 
     internal double Seconds { get; private init; } = 3;
 
@@ -46,6 +55,20 @@ internal sealed record ComparisonArguments
     internal string Graft { get; private init; } = "";
 
     internal string Directory { get; private init; } = Path.GetTempPath();
+
+    internal string? Baseline { get; private init; }
+
+    internal ProviderContext? BaselineClient { get; private init; }
+
+    private IReadOnlyList<Workload> Workloads { get; init; } = Workload.All;
+
+    private int[] Clients { get; init; } = [1, 64];
+
+    private int[] Delays { get; init; } = [0, 30];
+
+    private int[] ClientDelays { get; init; } = [0];
+
+    private ComparisonRow[]? ListedRows { get; init; }
 
     internal static bool TryParse(
         ReadOnlySpan<string> args,
@@ -71,6 +94,7 @@ internal sealed record ComparisonArguments
         error =
             !File.Exists(Path.Join(arguments.Postgres, "initdb")) ? $"There is no initdb in '{arguments.Postgres}'."
             : !File.Exists(arguments.Graft) ? $"The file '{arguments.Graft}' doesn't exist."
+            : arguments is { Baseline: null, BaselineClient: not null } ? "--baseline-client requires --baseline."
             : null;
         return error is null;
     }
@@ -82,6 +106,13 @@ internal sealed record ComparisonArguments
             "--workloads" when ParseWorkloads(value) is { } list => this with { Workloads = list },
             "--clients" when ParseNumbers(value, min: 1) is { } list => this with { Clients = list },
             "--delays" when ParseNumbers(value, min: 0) is { } list => this with { Delays = list },
+            "--client-delays" when ParseNumbers(value, min: 0) is { } list => this with { ClientDelays = list },
+            "--rows" when ParseRows(value) is { } list => this with { ListedRows = list },
+            "--baseline" when File.Exists(value) => this with { Baseline = value },
+            "--baseline-client" when File.Exists(value) => this with
+            {
+                BaselineClient = new ProviderContext(Path.GetFullPath(value)),
+            },
             "--seconds" when ParseSeconds(value) is { } seconds => this with { Seconds = seconds },
             "--warm-up" when ParseSeconds(value) is { } seconds => this with { WarmUpSeconds = seconds },
             "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },
@@ -97,6 +128,21 @@ internal sealed record ComparisonArguments
         Workload[] found = [.. names.Select(Workload.Find).OfType<Workload>()];
         return found.Length == names.Length ? found : null;
     }
+
+    private static ComparisonRow[]? ParseRows(string value)
+    {
+        ComparisonRow?[] rows = [.. value.Split(',').Select(ParseRow).Distinct()];
+        return Array.Exists(rows, static row => row is null) ? null : [.. rows.OfType<ComparisonRow>()];
+    }
+
+    private static ComparisonRow? ParseRow(string value) =>
+        value.Split(':') is { Length: >= 2 and <= 4 } parts
+        && Workload.Find(parts[0]) is { } workload
+        && ParseNumbers(parts[1], min: 1) is [var clients]
+        && ParseNumbers(parts.ElementAtOrDefault(2) ?? "0", min: 0) is [var delay]
+        && ParseNumbers(parts.ElementAtOrDefault(3) ?? "0", min: 0) is [var clientDelay]
+            ? new ComparisonRow(workload, clients, delay, clientDelay)
+            : null;
 
     private static int[]? ParseNumbers(string value, int min)
     {

@@ -24,12 +24,14 @@ internal static class ComparisonCommand
         return await StoppableRun.RunAsync(async stop =>
         {
             string root = Path.Join(arguments.Directory, $"graft-bench-{Environment.ProcessId}");
-            foreach (int delay in arguments.Delays)
+            foreach (
+                IEnumerable<ComparisonRow> rows in arguments.Rows.GroupBy(static row => (row.Delay, row.ClientDelay))
+            )
             {
                 Directory.CreateDirectory(root);
                 try
                 {
-                    await Console.Out.WriteLineAsync(await CompareAsync(arguments, root, delay, stop));
+                    await Console.Out.WriteLineAsync(await CompareAsync(arguments, root, [.. rows], stop));
                 }
                 catch (DbException failure)
                 {
@@ -41,7 +43,7 @@ internal static class ComparisonCommand
                 }
             }
 
-            return "Where a cell has two values, the first is Graft's. The tables of both systems contain exactly the "
+            return "Where a cell has two values, the first is Graft's. The tables of all systems contain exactly the "
                 + "acknowledged operations.";
         });
     }
@@ -49,91 +51,85 @@ internal static class ComparisonCommand
     private static async Task<string> CompareAsync(
         ComparisonArguments arguments,
         string root,
-        int delay,
+        ComparisonRow[] rows,
         CancellationToken stop
     )
     {
-        await Progress.SayAsync($"starting both clusters for a round trip of {delay} ms");
-        using var proxy = new DelayProxy();
-        Func<int, int> route = delay == 0 ? static port => port : proxy.Forward;
-        await using var graftCluster = new GraftCluster(arguments.Graft);
-        await using var postgresCluster = new PostgresCluster(arguments.Postgres);
-        await postgresCluster.StartAsync(root, route, stop);
-        await graftCluster.StartAsync(root, route, stop);
-        await using var graft = new ComparedDatabase(graftCluster);
-        await using var postgres = new ComparedDatabase(postgresCluster);
-        await graft.FillAsync(arguments.Clients.Max(), stop);
-        await postgres.FillAsync(arguments.Clients.Max(), stop);
+        (int delay, int clientDelay) = (rows[0].Delay, rows[0].ClientDelay);
+        await Progress.SayAsync($"starting the clusters for round trips of {delay} and {clientDelay} ms");
+        using DelayProxy nodeProxy = new(),
+            clientProxy = new();
+        Func<int, int> route = delay == 0 ? static port => port : nodeProxy.Forward;
+        Func<int, int> clientRoute = clientDelay == 0 ? static port => port : clientProxy.Forward;
+        await using var graft = new ComparedDatabase(new GraftCluster("graft", arguments.Graft, provider: null));
+        await using var postgres = new ComparedDatabase(new PostgresCluster(arguments.Postgres));
+        await using ComparedDatabase? baseline = arguments.Baseline is { } program
+            ? new ComparedDatabase(new GraftCluster("baseline", program, arguments.BaselineClient))
+            : null;
+        ComparedDatabase[] all = baseline is null ? [graft, postgres] : [graft, postgres, baseline];
+        foreach (ComparedDatabase database in all)
+        {
+            await database.Cluster.StartAsync(root, route, clientRoute, stop);
+            await database.FillAsync(rows.Max(static row => row.Clients), stop);
+        }
 
-        // Without the delay, so that the JIT compiler sees enough calls. PostgreSQL only has caches to fill.
+        // Without the delays, so that the JIT compiler sees enough calls. PostgreSQL only has caches to fill.
         await Progress.SayAsync($"warming up");
-        double seconds = arguments.WarmUpSeconds / arguments.Workloads.Count / arguments.Clients.Count;
-        foreach (int clients in arguments.Clients)
+        (ComparedDatabase Database, ComparisonRow Row)[] runs =
+        [
+            .. rows.SelectMany(_ => all, (row, each) => (each, each == postgres ? row.ForPostgres : row)).Distinct(),
+        ];
+        foreach ((ComparedDatabase database, ComparisonRow row) in runs)
         {
-            foreach (Workload workload in arguments.Workloads)
-            {
-                await graft.MeasureAsync(workload, clients, seconds, stop);
-                await postgres.MeasureAsync(workload.Base ?? workload, clients, seconds / 6, stop);
-            }
+            double seconds = arguments.WarmUpSeconds / rows.Length / (database == postgres ? 6 : 1);
+            await database.MeasureAsync(row.Workload, row.Clients, seconds, stop);
         }
 
-        proxy.RoundTrip = TimeSpan.FromMilliseconds(delay);
-        if (delay > 0)
+        (nodeProxy.RoundTripMilliseconds, clientProxy.RoundTripMilliseconds) = (delay, clientDelay);
+        ILookup<(ComparedDatabase, ComparisonRow), Measurement> results = await MeasureAsync(arguments, runs, stop);
+        foreach (ComparedDatabase database in all)
         {
-            await graft.ExpectDelayAsync(delay, stop);
-            await postgres.ExpectDelayAsync(delay, stop);
+            await database.ExpectDelaysAsync(delay, clientDelay, stop);
+            await database.VerifyAsync(stop);
         }
 
-        ComparisonTable table = await MeasureAsync(arguments, graft, postgres, stop);
-        await graft.VerifyAsync(stop);
-        await postgres.VerifyAsync(stop);
+        var table = new ComparisonTable(baseline?.Cluster.Name);
+        foreach (ComparisonRow row in rows)
+        {
+            table.Add(
+                row,
+                [.. results[(graft, row)]],
+                [.. results[(postgres, row.ForPostgres)]],
+                baseline is null ? null : [.. results[(baseline, row)]]
+            );
+        }
+
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{table}\n{graftCluster.Name} and {postgresCluster.Name}, with a round trip of {delay} ms between the "
-                + $"nodes. Medians of {arguments.Rounds} interleaved rounds of {arguments.Seconds} s.\n"
+            $"{table}\n{graft.Cluster.Name} and {postgres.Cluster.Name}, with a round trip of {delay} ms between the "
+                + $"nodes and {clientDelay} ms to the clients. Medians of {arguments.Rounds} alternating rounds of "
+                + $"{arguments.Seconds} s.\n"
         );
     }
 
-    private static async Task<ComparisonTable> MeasureAsync(
+    // Every other round runs backward, so that no system always follows the background work of the same other one.
+    private static async Task<ILookup<(ComparedDatabase, ComparisonRow), Measurement>> MeasureAsync(
         ComparisonArguments arguments,
-        ComparedDatabase graft,
-        ComparedDatabase postgres,
+        (ComparedDatabase, ComparisonRow)[] runs,
         CancellationToken stop
     )
     {
-        var results = new Dictionary<(ComparedDatabase Database, Workload Workload, int Clients), List<Measurement>>();
-        (Workload Workload, int Clients)[] rows =
-        [
-            .. arguments.Workloads.SelectMany(_ => arguments.Clients, static (each, clients) => (each, clients)),
-        ];
+        List<((ComparedDatabase, ComparisonRow) Run, Measurement Result)> results = [];
         for (int round = 1; round <= arguments.Rounds; round++)
         {
             await Progress.SayAsync($"round {round} of {arguments.Rounds}");
-            foreach ((Workload workload, int clients) in rows)
+            foreach ((ComparedDatabase database, ComparisonRow row) in round % 2 == 0 ? Enumerable.Reverse(runs) : runs)
             {
-                await RunOnceAsync(graft, workload, clients, round);
-                await RunOnceAsync(postgres, workload.Base ?? workload, clients, round);
+                Measurement result = await database.MeasureAsync(row.Workload, row.Clients, arguments.Seconds, stop);
+                results.Add(((database, row), result));
             }
         }
 
-        var table = new ComparisonTable();
-        foreach ((Workload workload, int clients) in rows)
-        {
-            List<Measurement> theirs = results[(postgres, workload.Base ?? workload, clients)];
-            table.Add(workload, clients, results[(graft, workload, clients)], theirs);
-        }
-
-        return table;
-
-        // Several rows can share one workload of PostgreSQL.
-        async Task RunOnceAsync(ComparedDatabase database, Workload workload, int clients, int round)
-        {
-            results.TryAdd((database, workload, clients), []);
-            List<Measurement> rounds = results[(database, workload, clients)];
-            if (rounds.Count < round)
-            {
-                rounds.Add(await database.MeasureAsync(workload, clients, arguments.Seconds, stop));
-            }
-        }
+        return results.ToLookup(static each => each.Run, static each => each.Result);
     }
 }

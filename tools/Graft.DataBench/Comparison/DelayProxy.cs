@@ -12,7 +12,7 @@ internal sealed class DelayProxy : IDisposable
     private readonly ConcurrentQueue<IDisposable> _sockets = new();
 
     /// <summary>The time that the proxy adds to a round trip.</summary>
-    internal TimeSpan RoundTrip { get; set; }
+    internal int RoundTripMilliseconds { get; set; }
 
     /// <summary>Returns a new port that leads to the given one.</summary>
     internal int Forward(int port)
@@ -58,11 +58,13 @@ internal sealed class DelayProxy : IDisposable
         }
 
         client.NoDelay = server.NoDelay = true;
-        Copy(client, server);
-        Copy(server, client);
+
+        // Both directions take whole milliseconds, which is the resolution of a sleep.
+        Copy(client, server, () => (RoundTripMilliseconds + 1) / 2);
+        Copy(server, client, () => RoundTripMilliseconds / 2);
     }
 
-    private void Copy(Socket from, Socket to)
+    private void Copy(Socket from, Socket to, Func<int> milliseconds)
     {
         var chunks = new BlockingCollection<(long ReceivedAt, byte[] Bytes)>();
         Start(Receive, whenDone: chunks.CompleteAdding);
@@ -82,7 +84,7 @@ internal sealed class DelayProxy : IDisposable
             foreach ((long receivedAt, byte[] bytes) in chunks.GetConsumingEnumerable())
             {
                 // Sleep truncates to whole milliseconds.
-                double wait = ((RoundTrip / 2) - Stopwatch.GetElapsedTime(receivedAt)).TotalMilliseconds;
+                double wait = milliseconds() - Stopwatch.GetElapsedTime(receivedAt).TotalMilliseconds;
                 if (wait > 0)
                 {
                     Thread.Sleep((int)Math.Ceiling(wait));

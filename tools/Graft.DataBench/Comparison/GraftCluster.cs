@@ -9,8 +9,10 @@ using Graft.Data;
 namespace Graft.DataBench.Comparison;
 
 /// <summary>Three <c>graft start</c> processes. The first is the leader.</summary>
+/// <param name="folder">The prefix of the data directories.</param>
 /// <param name="program">The path of Graft.Cli.dll.</param>
-internal sealed class GraftCluster(string program) : IComparedCluster
+/// <param name="provider">The provider of another build, or null for this build's.</param>
+internal sealed class GraftCluster(string folder, string program, ProviderContext? provider) : IComparedCluster
 {
     private readonly List<ServerChild> _servers = [];
     private string _leader = "";
@@ -20,14 +22,14 @@ internal sealed class GraftCluster(string program) : IComparedCluster
 
     public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
 
-    public async Task StartAsync(string root, Func<int, int> route, CancellationToken stop)
+    public async Task StartAsync(string root, Func<int, int> route, Func<int, int> clientRoute, CancellationToken stop)
     {
         string? first = null;
         foreach (int port in FreePorts.Find(3))
         {
             string advertised = AddressOf(route(port));
             string[] peer = first is null ? ["--bootstrap"] : ["-c", first];
-            string data = Path.Join(root, $"graft{_servers.Count}");
+            string data = Path.Join(root, $"{folder}{_servers.Count}");
 
             // The longer election timeout keeps the leader in place while the clients saturate the machine.
             string[] options = ["--election-timeout", "2s", "--log-level", "warn", "--json", "--tied"];
@@ -38,15 +40,18 @@ internal sealed class GraftCluster(string program) : IComparedCluster
                 )
             );
             await _servers[^1].ReadLineAsync(stop);
-            _leader = first is null ? AddressOf(port) : _leader;
+            _leader = first is null ? AddressOf(clientRoute(port)) : _leader;
             first ??= advertised;
         }
 
         _term = await ReadTermAsync(stop);
     }
 
-    public DbConnection Connect(bool usesLease) =>
-        new GraftConnection(usesLease ? $"Host={_leader};Consistency=Lease" : $"Host={_leader}");
+    public DbConnection Connect(bool usesLease)
+    {
+        string settings = usesLease ? $"Host={_leader};Consistency=Lease" : $"Host={_leader}";
+        return provider?.Connect(settings) ?? new GraftConnection(settings);
+    }
 
     public async Task ExpectUnchangedAsync(CancellationToken stop)
     {

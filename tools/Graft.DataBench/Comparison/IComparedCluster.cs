@@ -14,10 +14,11 @@ internal interface IComparedCluster : IAsyncDisposable
     /// <summary>Starts the nodes, and waits until all of them replicate.</summary>
     /// <param name="root">The parent of the data directories.</param>
     /// <param name="route">Returns the port through which the other nodes reach a node's port.</param>
+    /// <param name="clientRoute">Returns the port through which the clients reach the leader's port.</param>
     /// <param name="stop">Cancels the start.</param>
-    Task StartAsync(string root, Func<int, int> route, CancellationToken stop);
+    Task StartAsync(string root, Func<int, int> route, Func<int, int> clientRoute, CancellationToken stop);
 
-    /// <summary>Returns a connection to the node that accepts writes, without a delay. It isn't open yet.</summary>
+    /// <summary>Returns a connection to the node that accepts writes. It isn't open yet.</summary>
     DbConnection Connect(bool usesLease);
 
     /// <summary>Fails the benchmark if the cluster has lost a node or changed its leader.</summary>

@@ -20,6 +20,7 @@ internal sealed class PostgresCluster(string programs) : IComparedCluster
     ];
 
     private readonly List<PostgresServer> _servers = [];
+    private int _clientPort;
 
     public string Name { get; private set; } = "PostgreSQL";
 
@@ -33,9 +34,10 @@ internal sealed class PostgresCluster(string programs) : IComparedCluster
         }
     }
 
-    public async Task StartAsync(string root, Func<int, int> route, CancellationToken stop)
+    public async Task StartAsync(string root, Func<int, int> route, Func<int, int> clientRoute, CancellationToken stop)
     {
         _servers.Add(await PostgresServer.StartAsync(programs, Path.Join(root, "postgres0"), Settings, stop));
+        _clientPort = clientRoute(_servers[0].Port);
         int primary = route(_servers[0].Port);
         _servers.Add(await PostgresServer.StartStandbyAsync(programs, Path.Join(root, "postgres1"), primary, stop));
         _servers.Add(await PostgresServer.StartStandbyAsync(programs, Path.Join(root, "postgres2"), primary, stop));
@@ -52,6 +54,7 @@ internal sealed class PostgresCluster(string programs) : IComparedCluster
         new NpgsqlConnection(
             new NpgsqlConnectionStringBuilder(_servers[0].ConnectionString)
             {
+                Port = _clientPort,
                 SslMode = SslMode.Disable,
                 GssEncryptionMode = GssEncryptionMode.Disable,
                 MaxAutoPrepare = 32,

@@ -12,6 +12,7 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
     internal const int Tellers = 100;
     internal const int Branches = 10;
     internal const int HotRows = 10;
+    internal const int Counters = HotRows + 10_000;
 
     internal static string Filler { get; } = new('x', 100);
 
@@ -20,6 +21,8 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
     internal static Workload Read { get; } = new("read", "Point read", ReadAsync);
 
     internal static Workload LeaseRead { get; } = Read.WithLease();
+
+    private static Workload Mixed { get; } = new("mixed", "90% point reads, 10% updates", ReadOrUpdateAsync);
 
     private static Workload Disjoint { get; } =
         new("disjoint", "Transaction on disjoint rows", static client => IncrementAsync(client, HotRows + client.Id));
@@ -31,6 +34,8 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         Insert,
         Read,
         LeaseRead,
+        Mixed,
+        Mixed.WithLease(),
         Disjoint,
         Disjoint.WithLease(),
         Disjoint.Optimistic(),
@@ -71,6 +76,19 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         {
             throw new BenchmarkFailedException($"A read of account {id} returned another row.");
         }
+    }
+
+    private static async Task ReadOrUpdateAsync(SqlClient client)
+    {
+        long id = client.Random.Next(Counters);
+        if (client.Random.Next(10) > 0)
+        {
+            await client.QueryAsync(new("SELECT n FROM counters WHERE id = @a", id));
+            return;
+        }
+
+        await client.ChangeAsync(new("UPDATE counters SET n = n + 1 WHERE id = @a", id));
+        client.Ledger.AddIncrement();
     }
 
     // Reads a row and writes it back, as an ORM does.
