@@ -28,7 +28,7 @@ internal sealed class PublishedLease
 
     /// <summary>Returns the index that a read must see, or null without a lease. Thread-safe.</summary>
     /// <param name="now">A time at which the read had begun.</param>
-    /// <param name="shortestTimeout">The peers' shortest election timeout, which may have fallen since the turn.</param>
+    /// <param name="shortestTimeout">The peers' shortest election timeout, which may just have fallen.</param>
     internal LogIndex? FindReadIndex(Instant now, TimeSpan shortestTimeout)
     {
         lock (_gate)

@@ -4,7 +4,7 @@ using System.Runtime.Loader;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>Loads the ADO.NET provider of another build beside this build's.</summary>
+/// <summary>Loads the ADO.NET provider of another build in addition to this build's.</summary>
 /// <param name="path">The full path of that build's Graft.Data.Core.dll.</param>
 internal sealed class ProviderContext(string path) : AssemblyLoadContext
 {
