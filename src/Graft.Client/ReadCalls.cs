@@ -30,7 +30,11 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
     {
         CallerContext.Leave();
         byte[] body = call.Encode();
-        if (nodes.FindPreferred(call.Consistency.Node, call.Consistency.PrefersLeader) is not { } line)
+        if (
+            deadline.IsOver
+            || nodes.IsDisposed
+            || nodes.FindPreferred(call.Consistency.Node, call.Consistency.PrefersLeader) is not { } line
+        )
         {
             return await RetryAsync(call, body, first: null, deadline, cancellation);
         }

@@ -40,6 +40,35 @@ public sealed class SlowReadTests
         });
 
     [Fact]
+    public void A_read_whose_deadline_has_passed_is_not_sent() =>
+        MemoryCluster.Play(async world =>
+        {
+            await (await StartAsync(world, static _ => 0, nodes: 1)).DisposeAsync();
+            await using var client = new GraftClient(
+                new ClientOptions { Seeds = [MemoryCluster.At("a")] },
+                new ClientSeams
+                {
+                    Network = world.Network.At("late"),
+                    Time = new TickingTime(world.World.Time),
+                    Seed = 1,
+                }
+            );
+            await client.AskAsync();
+
+            await Assert.ThrowsAsync<ReadFailedException>(async () =>
+                await client.QueryAsync(
+                    "x"u8.ToArray(),
+                    ReadConsistency.Local,
+                    TimeSpan.FromTicks(1),
+                    CancellationToken.None
+                )
+            );
+
+            await AssertNoQueryRunsAsync(world);
+            Assert.Empty(_started);
+        });
+
+    [Fact]
     public void A_slow_read_bound_to_one_node_runs_once() =>
         MemoryCluster.Play(async world =>
         {
@@ -202,6 +231,21 @@ public sealed class SlowReadTests
     {
         await world.World.DelayAsync(TimeSpan.FromMilliseconds(20));
         Assert.Equal(0, _running);
+    }
+
+    // As on a real machine, consecutive timestamps differ.
+    private sealed class TickingTime(TimeProvider inner) : TimeProvider
+    {
+        private long _ticks;
+
+        public override long TimestampFrequency => inner.TimestampFrequency;
+
+        public override long GetTimestamp() => inner.GetTimestamp() + ++_ticks;
+
+        public override DateTimeOffset GetUtcNow() => inner.GetUtcNow();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            inner.CreateTimer(callback, state, dueTime, period);
     }
 
     private sealed class SlowMachine(string name, TestMachine inner, Func<CancellationToken, Task> run) : IStateMachine
