@@ -1,5 +1,6 @@
 using System.Buffers;
 using Graft.Client;
+using Graft.Network;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -67,6 +68,7 @@ internal sealed class GraftDistributedCache : IBufferDistributedCache, IAsyncDis
             return false;
         }
 
+        BlockedCaller.Leave();
         destination.Write(record.Value.Span);
         return true;
     }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using Graft.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Coordination;
@@ -149,6 +150,7 @@ internal sealed partial class SlidingExpirationBatcher : IAsyncDisposable
             }
             catch (Exception failure) when (failure is GraftException or OperationCanceledException)
             {
+                BlockedCaller.Leave();
                 Log.RefreshFailed(_logger, left.Count, failure.Message);
                 lock (_gate)
                 {

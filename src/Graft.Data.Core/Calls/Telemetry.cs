@@ -45,7 +45,7 @@ internal static class Telemetry
     )
     {
         string summary = Summary(statements);
-        using Activity? activity = Source.StartActivity(summary.Length > 0 ? summary : System, ActivityKind.Client);
+        using Activity? activity = StartActivity(summary);
         Describe(activity, statements, summary, server);
         long began = Stopwatch.GetTimestamp();
         string? error = null;
@@ -59,6 +59,7 @@ internal static class Telemetry
         }
         finally
         {
+            BlockedCaller.Leave();
             var tags = new TagList
             {
                 { "db.system.name", System },
@@ -73,6 +74,13 @@ internal static class Telemetry
 
             Duration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);
         }
+    }
+
+    // Listeners are application code, which may block on another call.
+    private static Activity? StartActivity(string summary)
+    {
+        using BlockedCaller.Scope scope = BlockedCaller.Suspend();
+        return Source.StartActivity(summary.Length > 0 ? summary : System, ActivityKind.Client);
     }
 
     private static bool RecordError(Exception failed, Activity? activity, out string error)

@@ -23,8 +23,31 @@ internal sealed class BlockedCaller
     /// <summary>Detaches the rest of an <c>async</c> method from the blocked caller.</summary>
     internal static void Leave() => Flowing.Value = null;
 
+    /// <summary>Detaches the current code from the blocked caller until the scope is disposed.</summary>
+    internal static Scope Suspend()
+    {
+        var scope = new Scope(Current);
+        Leave();
+        return scope;
+    }
+
     /// <summary>Starts work, and returns its task once that has completed.</summary>
     internal static TTask Run<TTask>(Func<TTask> work)
+        where TTask : Task =>
+        TaskScheduler.Current == TaskScheduler.Default ? RunHere(work) : RunOnDefaultScheduler(work);
+
+    // Under another scheduler, CallerContext would post each continuation to the pool. The task runs on this thread.
+    private static TTask RunOnDefaultScheduler<TTask>(Func<TTask> work)
+        where TTask : Task
+    {
+#pragma warning disable RS0030, VSTHRD002 // The task runs synchronously.
+        var inline = new Task<TTask>(() => RunHere(work), TaskCreationOptions.DenyChildAttach);
+        inline.RunSynchronously(TaskScheduler.Default);
+        return inline.GetAwaiter().GetResult();
+#pragma warning restore RS0030, VSTHRD002
+    }
+
+    private static TTask RunHere<TTask>(Func<TTask> work)
         where TTask : Task
     {
         using CallerContext.Scope scope = CallerContext.Suspend();
@@ -98,5 +121,11 @@ internal sealed class BlockedCaller
             Task.WaitAny([work, _wake.Task], CancellationToken.None);
 #pragma warning restore VSTHRD002
         }
+    }
+
+    /// <summary>Attaches the current code to the caller again when disposed.</summary>
+    internal readonly ref struct Scope(BlockedCaller? caller)
+    {
+        public void Dispose() => Flowing.Value = caller;
     }
 }
