@@ -37,23 +37,57 @@ public sealed class QueryBatchTests
         Assert.Equal("event, run a, run b, pass c, complete a, complete b", string.Join(", ", _steps));
     }
 
-    private void Serve(Action second)
+    [Fact]
+    public void A_blocked_continuation_does_not_delay_later_ones()
+    {
+        Serve(static () => { }, () => _time.MoveToNext().ForEach(static timer => timer()));
+
+        Assert.Equal("event, run a, run b, run c, complete a, pass c, complete b", string.Join(", ", _steps));
+    }
+
+    [Fact]
+    public void Only_a_recent_batch_waits_for_more_requests()
+    {
+        using ITimer end = _time.CreateTimer(static _ => { }, null, QueryBatch.ShortMax, Timeout.InfiniteTimeSpan);
+        List<bool> isOpen = [];
+
+        RunEvent(batch =>
+        {
+            InlineWork.TryAddAfterEvent(new Query("other work", _steps, null));
+            isOpen.Add(InlineWork.HasOpenBatch);
+            InlineWork.PassOnAfterEvent();
+            batch.Add(new Query("a", _steps, null));
+            isOpen.Add(InlineWork.HasOpenBatch);
+            _time.MoveToNext();
+            batch.Add(new Query("b", _steps, null));
+            isOpen.Add(InlineWork.HasOpenBatch);
+        });
+
+        Assert.Equal([false, true, false], isOpen);
+    }
+
+    private void Serve(Action second, Action? afterSecond = null) =>
+        RunEvent(batch =>
+        {
+            batch.Add(new Query("a", _steps, null));
+            batch.Add(new Query("b", _steps, second, afterSecond));
+            batch.Add(new Query("c", _steps, null));
+            _steps.Add("event");
+        });
+
+    private void RunEvent(Action<QueryBatch> handle)
     {
         var poller = new Thread(() =>
         {
             InlineWork.AcceptWorkAfterEvents();
-            var batch = new QueryBatch(_time);
-            batch.Add(new Query("a", _steps, null));
-            batch.Add(new Query("b", _steps, second));
-            batch.Add(new Query("c", _steps, null));
-            _steps.Add("event");
+            handle(new QueryBatch(_time));
             InlineWork.RunAfterEvent();
         });
         poller.Start();
         poller.Join();
     }
 
-    private sealed class Query(string name, List<string> steps, Action? run) : IBatchedQuery
+    private sealed class Query(string name, List<string> steps, Action? run, Action? complete = null) : IBatchedQuery
     {
         public bool IsUrgent => false;
 
@@ -63,7 +97,11 @@ public sealed class QueryBatchTests
             steps.Add($"run {name}");
         }
 
-        public void Complete() => steps.Add($"complete {name}");
+        public void Complete()
+        {
+            complete?.Invoke();
+            steps.Add($"complete {name}");
+        }
 
         public void PassOn() => steps.Add($"pass {name}");
 

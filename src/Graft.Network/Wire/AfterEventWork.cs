@@ -21,6 +21,8 @@ internal sealed class AfterEventWork
     /// <summary>Whether the event's thread is running work that may call the application, such as an applier.</summary>
     internal bool MayCallApplication { get; set; }
 
+    internal bool HasOpenBatch => _next is IBatchWork { MayWait: true };
+
     internal bool TryAdd(IThreadPoolWorkItem work)
     {
         // While the application's code is running, nothing guarantees that this thread returns soon.

@@ -44,6 +44,9 @@ public static class InlineWork
     /// </summary>
     internal static bool IsOwnEvent => _afterEvent is { IsOwnEvent: true, MayCallApplication: false };
 
+    /// <summary>Whether the work after the event is a batch that may wait for more requests.</summary>
+    internal static bool HasOpenBatch => _afterEvent is { HasOpenBatch: true };
+
     /// <summary>Whether the current thread has deferred work pending.</summary>
     internal static bool IsWaiting => _gathered is { IsEmpty: false };
 

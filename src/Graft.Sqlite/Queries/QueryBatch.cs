@@ -11,7 +11,7 @@ namespace Graft.Sqlite;
 /// and can't be interrupted, so a slow query keeps this thread, and a timer moves the rest of the batch to others.
 /// </remarks>
 /// <param name="time">The clock.</param>
-internal sealed class QueryBatch(TimeProvider time) : ILongWork
+internal sealed class QueryBatch(TimeProvider time) : IBatchWork
 {
     /// <summary>Queries that take longer gain more from running in parallel.</summary>
     internal static readonly TimeSpan ShortMax = TimeSpan.FromMicroseconds(500);
@@ -29,8 +29,8 @@ internal sealed class QueryBatch(TimeProvider time) : ILongWork
     private bool _isTimerSet;
     private long? _beganAt;
 
-    // Whether the batch waits for the end of the event. Only the batch's own thread uses this field.
-    private bool _isScheduled;
+    // Set while the batch waits for the end of the event. Only the batch's own thread uses this field.
+    private long? _scheduledAt;
 
 #pragma warning disable RS0030 // Simulated code never runs on a poller thread.
     /// <summary>The current thread's batch, or null unless the thread is handling a request.</summary>
@@ -40,11 +40,13 @@ internal sealed class QueryBatch(TimeProvider time) : ILongWork
 
     bool ILongWork.IsUrgent => false;
 
+    bool IBatchWork.MayWait => _scheduledAt is { } since && time.GetElapsedTime(since) < ShortMax;
+
     /// <summary>Adds a query, or passes it on if the thread has other work after the event.</summary>
     internal void Add(IBatchedQuery query)
     {
-        _isScheduled = _isScheduled || InlineWork.TryAddAfterEvent(this);
-        if (!_isScheduled)
+        _scheduledAt ??= InlineWork.TryAddAfterEvent(this) ? time.GetTimestamp() : null;
+        if (_scheduledAt is null)
         {
             query.PassOn();
             return;
@@ -58,13 +60,13 @@ internal sealed class QueryBatch(TimeProvider time) : ILongWork
 
     void ILongWork.PassOn()
     {
-        _isScheduled = false;
+        _scheduledAt = null;
         PassOnWaiting();
     }
 
     void IThreadPoolWorkItem.Execute()
     {
-        _isScheduled = false;
+        _scheduledAt = null;
         long last = time.GetTimestamp();
         lock (_gate)
         {
@@ -89,14 +91,14 @@ internal sealed class QueryBatch(TimeProvider time) : ILongWork
             last = now;
         }
 
-        lock (_gate)
-        {
-            _beganAt = null;
-        }
-
         using (InlineWork.GatherAfterEvent())
         {
+            // The timer also covers the continuations, but not the end of the scope, which may refill the batch.
             CompleteFinished();
+            lock (_gate)
+            {
+                _beganAt = null;
+            }
         }
     }
 
