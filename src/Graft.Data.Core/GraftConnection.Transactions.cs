@@ -8,20 +8,20 @@ namespace Graft.Data;
 /// <summary><content>Transaction support.</content></summary>
 public sealed partial class GraftConnection
 {
-    /// <summary>Begins a transaction. Nothing is sent to the cluster until its first command.</summary>
+    /// <summary>Begins a transaction, and waits up to <see cref="DefaultTimeout"/> for the write lock.</summary>
     /// <param name="isolationLevel">
     /// The minimum isolation level. Transactions are always serializable, and normally take the write lock.
-    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> only if the first command writes.
+    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> takes it at the first write.
     /// </param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public new GraftTransaction BeginTransaction(IsolationLevel isolationLevel = IsolationLevel.Unspecified) =>
-        SyncOverAsync.Wait(() => Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel))));
+        SyncOverAsync.Wait(() => Turns.RunAsync(() => BeginAsync(isolationLevel, CancellationToken.None)));
 
     /// <inheritdoc cref="BeginTransaction(IsolationLevel)"/>
     public new GraftTransaction BeginTransaction() => BeginTransaction(IsolationLevel.Unspecified);
 
     /// <summary>Begins a transaction.</summary>
-    /// <param name="deferred">Whether the transaction takes the write lock only if its first command writes.</param>
+    /// <param name="deferred">Whether the transaction takes the write lock only at its first write.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
     public GraftTransaction BeginTransaction(bool deferred) =>
         BeginTransaction(deferred ? IsolationLevel.ReadUncommitted : IsolationLevel.Unspecified);
@@ -30,10 +30,10 @@ public sealed partial class GraftConnection
     public new ValueTask<GraftTransaction> BeginTransactionAsync(CancellationToken cancellationToken = default) =>
         BeginTransactionAsync(IsolationLevel.Unspecified, cancellationToken);
 
-    /// <summary>Begins a transaction. Nothing is sent to the cluster until its first command.</summary>
+    /// <summary>Begins a transaction, and waits up to <see cref="DefaultTimeout"/> for the write lock.</summary>
     /// <param name="isolationLevel">
     /// The minimum isolation level. Transactions are always serializable, and normally take the write lock.
-    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> only if the first command writes.
+    /// <c>Snapshot</c> never takes it, and <c>ReadUncommitted</c> takes it at the first write.
     /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="InvalidOperationException">The connection isn't open or already has a transaction.</exception>
@@ -44,7 +44,7 @@ public sealed partial class GraftConnection
         cancellationToken.IsCancellationRequested
             ? ValueTask.FromCanceled<GraftTransaction>(cancellationToken)
             : new ValueTask<GraftTransaction>(
-                Turns.RunAsync(() => Task.FromResult(Begin(isolationLevel)), cancellationToken)
+                Turns.RunAsync(() => BeginAsync(isolationLevel, cancellationToken), cancellationToken)
             );
 
     /// <summary>
@@ -180,7 +180,7 @@ public sealed partial class GraftConnection
         _transaction = null;
     }
 
-    private GraftTransaction Begin(IsolationLevel level)
+    private async Task<GraftTransaction> BeginAsync(IsolationLevel level, CancellationToken cancellation)
     {
         Session session = OpenSession(nameof(BeginTransaction));
         if (_transaction is not null)
@@ -193,13 +193,15 @@ public sealed partial class GraftConnection
             throw new ArgumentException($"The IsolationLevel '{level}' is not supported.", nameof(level));
         }
 
-        session.Begin(
+        await session.BeginAsync(
             level switch
             {
                 IsolationLevel.Snapshot => TransactionMode.Concurrent,
                 IsolationLevel.ReadUncommitted => TransactionMode.Deferred,
                 _ => TransactionMode.Immediate,
-            }
+            },
+            Session.TimeoutOf(DefaultTimeout),
+            cancellation
         );
         return _transaction = new GraftTransaction(this);
     }
@@ -212,9 +214,9 @@ public sealed partial class GraftConnection
         long began = time.GetTimestamp();
         for (int attempt = 1; ; attempt++)
         {
-            await using GraftTransaction transaction = await BeginTransactionAsync(cancellation);
             try
             {
+                await using GraftTransaction transaction = await BeginTransactionAsync(cancellation);
                 T result = await work(transaction);
                 await transaction.CommitAsync(cancellation);
                 return result;
@@ -222,8 +224,6 @@ public sealed partial class GraftConnection
             catch (GraftSqlException failed)
                 when (failed.IsTransient && time.GetElapsedTime(began) < Session.TimeoutOf(DefaultTimeout))
             {
-                // End this transaction before the next attempt begins.
-                await transaction.DisposeAsync();
                 await Task.Delay(RetryBackoff.PauseAfter(failed, attempt, _cluster.Jitter), time, cancellation);
             }
         }

@@ -5,8 +5,8 @@ using Graft.Client;
 namespace Graft.Data;
 
 /// <summary>
-/// A transaction. It sees a snapshot of the database as of its first command, plus its own changes. By default, that
-/// command waits for the cluster's write lock.
+/// A transaction. It sees a snapshot of the database, plus its own changes. By default, it holds the cluster's write
+/// lock from its start.
 /// </summary>
 /// <remarks>
 /// Without the lock, <see cref="Commit"/> fails with <c>SqliteExtendedErrorCode</c> 517 if other writes have changed

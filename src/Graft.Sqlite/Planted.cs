@@ -21,7 +21,7 @@ internal static partial class Planted
     internal const bool IdsTakenUnseen = Id == nameof(IdsTakenUnseen); // A10
     internal const bool ForkSeesLaterCommits = Id == nameof(ForkSeesLaterCommits); // section 16
     internal const bool DirtyForkReused = Id == nameof(DirtyForkReused); // section 16
-    internal const bool DirtyReadAfterCheck = Id == nameof(DirtyReadAfterCheck); // write-lock.md, W2 and W4
+    internal const bool HolderReadsDirty = Id == nameof(HolderReadsDirty); // write-lock.md, W2
     internal const bool ImageSeesLaterCommits = Id == nameof(ImageSeesLaterCommits); // section 10
     internal const bool ChangesOutliveRollback = Id == nameof(ChangesOutliveRollback); // row-changes.md, R1
     internal const bool ExpiredChangesSkipped = Id == nameof(ExpiredChangesSkipped); // row-changes.md, R4

@@ -1,5 +1,3 @@
-using Graft.Consensus;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -60,7 +58,8 @@ public sealed partial class SqliteDatabase
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? rejection = null;
-        QueryResult fresh = await Group.AskAsync(AskAsync, BeginTimeout, options.Consistency, timeout, cancellation);
+        ReadConsistency level = options.Consistency with { PrecedesLock = Machine.Transactions.Locks(options) };
+        QueryResult fresh = await Group.AskAsync(AskAsync, BeginTimeout, level, timeout, cancellation);
         if (rejection is not null)
         {
             throw rejection;
@@ -79,7 +78,7 @@ public sealed partial class SqliteDatabase
             throw new QueryFailedException(failure);
         }
 
-        open.BeganAt = LogIndex.Max(fresh.Applied, open.WriteLock?.Index ?? default);
+        open.BeganAt = fresh.Applied;
         return new SqlTransaction(new LocalTransaction(this, open));
 
         async ValueTask AskAsync(CancellationToken token)

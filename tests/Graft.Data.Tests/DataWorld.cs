@@ -17,7 +17,11 @@ internal sealed class DataWorld
     private DataWorld(MemoryCluster nodes)
     {
         Nodes = nodes;
-        nodes.FlushTime = _ => FlushTime;
+        nodes.FlushTime = node =>
+        {
+            LeaderFlushes += node == "a" ? 1 : 0;
+            return FlushTime;
+        };
         nodes.Around = (name, _) =>
             _machines[name] = new SqliteStateMachine(
                 new SqliteOptions
@@ -25,6 +29,7 @@ internal sealed class DataWorld
                     Directory = "/",
                     Disk = _disks.TryGetValue(name, out MemoryDisk? disk) ? disk : _disks[name] = new MemoryDisk(),
                     Inline = true,
+                    CountsStatements = true,
                     Time = nodes.World.Time,
                 }
             );
@@ -34,6 +39,9 @@ internal sealed class DataWorld
 
     /// <summary>How long a node's next write takes to become durable.</summary>
     internal TimeSpan FlushTime { get; set; }
+
+    /// <summary>The number of log writes on the first leader.</summary>
+    internal int LeaderFlushes { get; private set; }
 
     internal static void Play(Func<DataWorld, Task> story, ulong seed = 1) =>
         MemoryCluster.Play(

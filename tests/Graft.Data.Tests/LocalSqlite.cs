@@ -8,9 +8,9 @@ internal static class LocalSqlite
 {
     static LocalSqlite() => raw.SetProvider(new SQLite3Provider_e_sqlite3());
 
-    internal static SqliteConnection Open()
+    internal static SqliteConnection Open(string path = ":memory:")
     {
-        var connection = new SqliteConnection("Data Source=:memory:");
+        var connection = new SqliteConnection($"Data Source={path};Pooling=False");
         connection.Open();
         return connection;
     }

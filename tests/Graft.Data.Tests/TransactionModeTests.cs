@@ -6,8 +6,8 @@ namespace Graft.Data.Tests;
 public sealed class TransactionModeTests
 {
     [Theory]
-    [InlineData("BEGIN IMMEDIATE; SELECT 1", true)]
-    [InlineData("BEGIN EXCLUSIVE TRANSACTION; SELECT 1", true)]
+    [InlineData("BEGIN IMMEDIATE", true)]
+    [InlineData("BEGIN EXCLUSIVE TRANSACTION", true)]
     [InlineData("BEGIN; DELETE FROM t", true)]
     [InlineData("BEGIN; PRAGMA user_version=1", true)]
     [InlineData("BEGIN; PRAGMA busy_timeout=5; PRAGMA defer_foreign_keys=1; SAVEPOINT a; DELETE FROM t", true)]
@@ -16,7 +16,10 @@ public sealed class TransactionModeTests
     [InlineData("BEGIN DEFERRED; PRAGMA user_version", false)]
     [InlineData("BEGIN CONCURRENT; DELETE FROM t", false)]
     [InlineData("BEGIN TRANSACTION READONLY; DELETE FROM t", false)]
-    public async Task The_first_statement_decides_and_can_be_repeated_after_a_timeout(string sql, bool takesLock)
+    public async Task The_statement_that_opens_the_transaction_can_be_repeated_after_a_timeout(
+        string sql,
+        bool takesLock
+    )
     {
         var backend = new BusyBackend();
         await using var connection = new SqlConnection(backend, new ConnectionMemory());
@@ -34,7 +37,7 @@ public sealed class TransactionModeTests
 
         Assert.Equal([takesLock, takesLock], backend.Requests);
         Assert.Equal(ResultCode.Busy, last?.Failure?.Code);
-        Assert.True(connection.IsInTransaction);
+        Assert.Equal(statements.Length > 1, connection.IsInTransaction);
     }
 
     private sealed class BusyBackend : ISqlBackend

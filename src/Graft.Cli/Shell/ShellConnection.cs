@@ -102,13 +102,19 @@ internal sealed class ShellConnection : IAsyncDisposable
             }
         }
 
+        int at = 0;
         try
         {
-            for (int at = 0; at < all.Length; )
+            while (at < all.Length)
             {
                 ConnectionStatement[] next = [.. all.Skip(at).Take(_sql.IsInTransaction ? CallStatementsMax : 1)];
                 next = next[..SqlConnection.CountJoined(next, 0)];
                 SqlResponse response = await ExecuteAsync(next, ExecutionOptions.Atomic, cancellation);
+                if (response.Failure is not null && at == 0)
+                {
+                    await AbortFailedBeginAsync();
+                }
+
                 at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
                 if (response.Failure is not null || !next[0].Info.IsControl)
                 {
@@ -119,8 +125,15 @@ internal sealed class ShellConnection : IAsyncDisposable
         catch
         {
             // The transaction must not be committed without the remaining statements.
-            await _sql.AbortAsync();
+            await (at == 0 && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync());
             throw;
+        }
+
+        // If the wait for the write lock has failed, the transaction's statements must not be committed one by one.
+        async ValueTask AbortFailedBeginAsync()
+        {
+            await _sql.BeginAsync(TransactionMode.Deferred, CancellationToken.None);
+            await _sql.AbortAsync();
         }
     }
 

@@ -28,7 +28,7 @@ internal static class SqlVerb
             Remarks =
             [
                 "The shell can read and write, and behaves like one SQLite connection. A",
-                "transaction that starts with BEGIN IMMEDIATE or with a write takes the write",
+                "transaction that starts with BEGIN IMMEDIATE or that writes takes the write",
                 "lock. A transaction that doesn't hold the lock can fail with a conflict at",
                 "COMMIT. Type .help to list the dot commands. A script stops at the first error.",
             ],

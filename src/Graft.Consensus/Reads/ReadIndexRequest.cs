@@ -19,4 +19,8 @@ internal readonly record struct ReadIndexRequest(
     Instant Deadline,
     ulong Stamp,
     LogIndex Index
-);
+)
+{
+    /// <summary>Whether the read doesn't wait for the leader's read floor.</summary>
+    internal bool IgnoresFloor { get; init; }
+}

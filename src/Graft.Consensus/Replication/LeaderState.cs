@@ -88,4 +88,7 @@ internal sealed class LeaderState
     /// notifying its followers.
     /// </summary>
     internal bool IsAbdicating { get; set; }
+
+    /// <summary>The lowest uncommitted index that a read with a confirmed round waits for.</summary>
+    internal LogIndex? ReadsAwaitCommit { get; set; }
 }

@@ -49,6 +49,11 @@ public readonly record struct ReadConsistency
     internal bool PrefersLeader { get; init; }
 
     /// <summary>
+    /// Whether the read only confirms the leader for a transaction that then takes the write lock. Not sent to the node.
+    /// </summary>
+    internal bool PrecedesLock { get; init; }
+
+    /// <summary>
     /// A bounded-staleness read, which sees every write acknowledged more than <paramref name="age"/> before the read
     /// began, by this node's clock. A quorum is contacted only if this node last confirmed that its state was current
     /// longer ago than that.

@@ -1,5 +1,3 @@
-using Graft.Sqlite;
-
 namespace Graft.Server;
 
 /// <summary>Exempts one stream's requests from the socket's limit while it waits for the write lock.</summary>
@@ -9,17 +7,13 @@ internal sealed class StreamPermits(SocketPermits socket) : ILockWaiter
     private int _requests;
     private bool _isWaiting;
 
-    public async ValueTask<SqlTransaction> BeginAsync(
-        ISqlDatabase database,
-        SqlTransactionOptions options,
-        CancellationToken cancellationToken
-    )
+    public async Task WaitAsync(Func<CancellationToken, Task> wait, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(socket.Draining, cancellationToken);
         SetWaiting(true);
         try
         {
-            return await database.BeginAsync(options, either.Token);
+            await wait(either.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -1,14 +1,8 @@
-using Graft.Sqlite;
-
 namespace Graft.Server;
 
 /// <summary>A transport with resources that a connection must not hold while it waits for the write lock.</summary>
 internal interface ILockWaiter
 {
-    /// <summary>Begins a transaction that takes the write lock.</summary>
-    ValueTask<SqlTransaction> BeginAsync(
-        ISqlDatabase database,
-        SqlTransactionOptions options,
-        CancellationToken cancellationToken
-    );
+    /// <summary>Runs an operation that waits for the write lock.</summary>
+    Task WaitAsync(Func<CancellationToken, Task> wait, CancellationToken cancellationToken);
 }

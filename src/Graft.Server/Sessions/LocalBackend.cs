@@ -7,7 +7,7 @@ namespace Graft.Server;
 /// <param name="caller">The user whose permissions apply.</param>
 /// <param name="asker">The client's user name and address. The node shares its resources fairly among these.</param>
 /// <param name="lease">The memory lease for query results. If null, their memory isn't accounted for.</param>
-/// <param name="waiter">Begins the transactions that take the write lock, if the transport must know.</param>
+/// <param name="waiter">Runs the waits for the write lock, if the transport must know.</param>
 internal sealed class LocalBackend(
     ISqlDatabase database,
     Caller caller,
@@ -53,12 +53,23 @@ internal sealed class LocalBackend(
         return Authorize(RequiredPermission.Writing) ?? (await database.ExecuteOnceAsync(request, cancellation)).Answer;
     }
 
-    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
+    public async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
     {
-        options = options with { User = caller.UserOfWrites, Sender = caller.Sender, Asker = asker };
-        return options.TakesWriteLock && waiter is not null
-            ? waiter.BeginAsync(database, options, cancellation)
-            : database.BeginAsync(options, cancellation);
+        options = options with
+        {
+            User = caller.UserOfWrites,
+            Sender = caller.Sender,
+            Asker = asker,
+            RunLockWait = waiter is null ? null : waiter.WaitAsync,
+        };
+        if (!options.TakesWriteLock || waiter is null)
+        {
+            return await database.BeginAsync(options, cancellation);
+        }
+
+        SqlTransaction? begun = null;
+        await waiter.WaitAsync(async token => begun = await database.BeginAsync(options, token), cancellation);
+        return begun!;
     }
 
     private SqlAnswer? Authorize(RequiredPermission needs) =>

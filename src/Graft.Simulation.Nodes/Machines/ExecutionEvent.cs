@@ -9,8 +9,8 @@ internal enum ExecutionEvent
     PartsApplied,
     PartsDiscarded,
     SnapshotWhileStaging,
-    CheckPassed,
-    CheckFailed,
+    HolderOverlapped,
+    ReferenceExpanded,
     HolderCommitted,
     RemoteHolderCommitted,
 

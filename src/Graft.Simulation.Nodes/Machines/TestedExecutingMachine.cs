@@ -34,6 +34,8 @@ internal sealed class TestedExecutingMachine(
 
     public bool HasFlushingImages => _machine.HasFlushingImages;
 
+    public bool ExpectsCommits => Locking.ExpectsCommits;
+
     internal required DiskFolder Folder { get; init; }
 
     internal bool IsStaging { get; private set; }
@@ -49,6 +51,26 @@ internal sealed class TestedExecutingMachine(
         LockUse use = Locking.LockUseOf(Subject.CommandIn(command));
         Oracle.OnAdmitted(ListMachine.NameOf(command.Span), use);
         return use;
+    }
+
+    public QueryUse UseOf(ReadOnlyMemory<byte> query) => Locking.UseOf(query);
+
+    public ValueTask<ExpandedCommit>? Expand(ReadOnlyMemory<byte> command)
+    {
+        ReadOnlyMemory<byte> reference = Subject.CommandIn(command);
+        return Locking.Expand(reference) is { } expanding ? AddNameAsync(expanding) : null;
+
+        async ValueTask<ExpandedCommit> AddNameAsync(ValueTask<ExpandedCommit> pending)
+        {
+            if (await pending is not { Settle: { } settle } commit)
+            {
+                return new ExpandedCommit(command);
+            }
+
+            Report(ExecutionEvent.ReferenceExpanded);
+            byte[] named = [.. command.Span[..^reference.Length], .. commit.Command.Span];
+            return new ExpandedCommit(named, result => settle(Subject.Part(result).Answer));
+        }
     }
 
     public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(

@@ -15,10 +15,12 @@ internal sealed class TestedExecutor(
     ListMachine list,
     Dictionary<ExecutionId, ExecutedCommand> executions,
     Action<ExecutionEvent> report
-) : ICommandExecutor, ICheckingExecutor
+) : ICommandExecutor
 {
     private int _length = list.Length;
     private string _previous = list.LastCommand;
+
+    public ICommandExecutor Unwrapped => executor;
 
     internal required WriteLockOracle Oracle { private get; init; }
 
@@ -40,13 +42,6 @@ internal sealed class TestedExecutor(
     public Execution ReportBug(ExecutionId id, ReadOnlyMemory<byte> command, string message) =>
         Record(id, command, default, executor.ReportBug(id, Subject.CommandIn(command), message), isRefused: false);
 
-    public bool Check(ReadOnlyMemory<byte> command)
-    {
-        bool hasPassed = ((ICheckingExecutor)executor).Check(command);
-        Oracle.OnChecked(hasPassed, _length, _previous);
-        return hasPassed;
-    }
-
     public void Stop() => executor.Stop();
 
     public ValueTask DisposeAsync() => executor.DisposeAsync();
@@ -62,7 +57,7 @@ internal sealed class TestedExecutor(
         string name = ListMachine.NameOf(named.Span);
         byte[] command = Subject.CommandIn(named).ToArray();
         executions.Add(id, new ExecutedCommand(name, command, at, _length, _previous, execution.Result, isRefused));
-        Oracle.OnExecuted(id, name, _length, _previous, execution.Result);
+        Oracle.OnExecuted(id, name, executor, execution.Result);
         (_length, _previous) = (_length + 1, name);
         if (execution.Parts is not null)
         {

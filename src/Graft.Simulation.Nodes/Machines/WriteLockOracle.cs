@@ -11,9 +11,6 @@ internal sealed class WriteLockOracle(
     // The commits that were admitted while their transactions held the lock, by name.
     private readonly Dictionary<string, LockRequest> _commits = new(StringComparer.Ordinal);
 
-    // The state on which each holder's last check passed.
-    private readonly Dictionary<LockRequest, (int Position, string Previous)> _checks = [];
-
     internal IWriteLock? Lock { get; set; }
 
     private LockRequest? Holder => Lock?.Status.Holder;
@@ -27,25 +24,21 @@ internal sealed class WriteLockOracle(
         }
     }
 
-    internal void OnChecked(bool hasPassed, int position, string previous)
-    {
-        report(hasPassed ? ExecutionEvent.CheckPassed : ExecutionEvent.CheckFailed);
-        if (hasPassed && Holder is { } holder)
-        {
-            _checks[holder] = (position, previous);
-        }
-    }
-
     /// <summary>Checks rule W3, unless the leader has changed or a reset has changed the earlier writes.</summary>
-    internal void OnExecuted(ExecutionId id, string name, int position, string previous, ReadOnlyMemory<byte> result)
+    internal void OnExecuted(ExecutionId id, string name, ICommandExecutor executor, ReadOnlyMemory<byte> result)
     {
         if (
             _commits.Remove(name, out LockRequest? holder)
             && holder.Term.Value == id.Term
-            && _checks.GetValueOrDefault(holder, (position, previous)) == (position, previous)
+            && (holder.Peer is not null || !holder.IsBehind || holder.Executor == executor)
         )
         {
             report(holder.Peer is null ? ExecutionEvent.HolderCommitted : ExecutionEvent.RemoteHolderCommitted);
+            if (holder.Peer is null && holder.IsBehind)
+            {
+                report(ExecutionEvent.HolderOverlapped);
+            }
+
             history.Require(
                 !subject.Pages!.IsConflict(result),
                 $"a holder of the write lock has no conflict: {name} on {node}: {subject.ShowAnswer(result)}"

@@ -19,9 +19,11 @@ internal readonly record struct RemoteCall(
     private const byte ReadOnly = 1;
     private const byte ForeignKeysOff = 2;
     private const byte TakesWriteLock = 4;
+    private const byte LocksAtFirstWrite = 8;
     private const byte Refused = 1;
     private const byte OnlyRead = 2;
     private const byte RolledBack = 3;
+    private const byte Referable = 4;
     private const int LockOutcomeShift = 4;
 
     // The largest value that fits in a TimeSpan.
@@ -76,6 +78,7 @@ internal readonly record struct RemoteCall(
                 (options.IsReadOnly ? ReadOnly : 0)
                 | (options.ForeignKeysOff ? ForeignKeysOff : 0)
                 | (options.TakesWriteLock ? TakesWriteLock : 0)
+                | (options.LocksAtFirstWrite ? LocksAtFirstWrite : 0)
             )
         );
         writer.WriteNumber(WriteAllowance.Encode(options.StepBudget, options.TimeLimit));
@@ -97,6 +100,7 @@ internal readonly record struct RemoteCall(
             IsReadOnly = (flags & ReadOnly) != 0,
             ForeignKeysOff = (flags & ForeignKeysOff) != 0,
             TakesWriteLock = (flags & TakesWriteLock) != 0,
+            LocksAtFirstWrite = (flags & LocksAtFirstWrite) != 0,
             StepBudget = reader.ReadNumber("a step budget", 0, long.MaxValue),
             IdleMax = TimeSpan.FromMilliseconds(reader.ReadNumber("an idle timeout", 0, MillisecondsMax), 0),
             LifeMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a maximum lifetime", 0, MillisecondsMax), 0),
@@ -122,6 +126,15 @@ internal readonly record struct RemoteCall(
 
     /// <summary>Whether a response reports that a statement has rolled back the transaction.</summary>
     internal static bool IsRolledBack(ReadOnlyMemory<byte> answer) => answer.Span is [RolledBack, ..];
+
+    /// <summary>
+    /// Encodes a successful response that offers a <see cref="CommitReference"/>. Older clients read it as an ordinary
+    /// response.
+    /// </summary>
+    internal static byte[] EncodeReferable(ReadOnlySpan<byte> answer) => [Referable, .. answer];
+
+    /// <summary>Whether a response offers a <see cref="CommitReference"/>.</summary>
+    internal static bool IsReferable(ReadOnlyMemory<byte> answer) => answer.Span is [Referable, ..];
 
     /// <summary>Encodes the response to <see cref="RemoteCallKind.Prepare"/>.</summary>
     internal static byte[] EncodePrepared(ReadOnlySpan<byte> command, LockOutcome outcome) =>

@@ -78,6 +78,12 @@ public sealed record SqlTransactionOptions
     /// <summary>The consistency of the transaction's snapshot.</summary>
     internal ReadConsistency Consistency => UsesLease ? ReadConsistency.Lease : ReadConsistency.Linearizable;
 
+    /// <summary>Whether the transaction takes the write lock at its first write, like a plain <c>BEGIN</c>.</summary>
+    internal bool LocksAtFirstWrite { get; init; }
+
+    /// <summary>Runs each wait for the write lock that happens during a statement; null to run it directly.</summary>
+    internal Func<Func<CancellationToken, Task>, CancellationToken, Task>? RunLockWait { get; init; }
+
     /// <summary>The longest wait for the write lock. Zero means <see cref="LifeMax"/>.</summary>
     internal TimeSpan LockTimeout { get; init; }
 

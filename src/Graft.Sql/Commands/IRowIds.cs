@@ -5,6 +5,9 @@ namespace Graft.Sqlite;
 /// </summary>
 internal interface IRowIds : IDisposable
 {
+    /// <summary>Returns whether <see cref="Next"/> chooses a table's rowids. Otherwise SQLite does.</summary>
+    bool Chooses(string table);
+
     /// <summary>Allocates the next rowid for a table.</summary>
     /// <param name="table">The table.</param>
     /// <param name="highest">The highest rowid that the transaction sees in the table.</param>

@@ -128,6 +128,10 @@ internal static class TransactionCodec
         return head;
     }
 
+    /// <summary>Returns the error for unknown flags. Clients compare the text, so it must not change.</summary>
+    internal static string DescribeInvalidFlags(int flags) =>
+        $"Expected the flags of a transaction, found 0x{flags:x2}.";
+
     private static IdList ReadIds(ref SqlByteReader reader)
     {
         var runs = new IdRun[reader.ReadCount("a count of ids", RunBytesMin)];
@@ -162,7 +166,7 @@ internal static class TransactionCodec
         int allowed = ForeignKeysOff | (allowsRecordedResults ? HasRecordedResults : 0) | (allowsCheap ? IsCheap : 0);
         if ((flags & ~allowed) != 0)
         {
-            throw new SqlFormatException($"Expected the flags of a transaction, found 0x{flags:x2}.");
+            throw new SqlFormatException(DescribeInvalidFlags(flags));
         }
 
         long time = reader.ReadInt64("the time of a transaction");

@@ -28,18 +28,25 @@ internal sealed class ConnectionTransaction(ISqlBackend backend, ConnectionMemor
     /// <summary>The open or held transaction, if any.</summary>
     internal NodeTransaction? Current { get; private set; }
 
-    /// <summary>Begins a transaction. Nothing is sent until its first statement.</summary>
+    /// <summary>Begins a transaction. An immediate one waits for the write lock, and the others send nothing yet.</summary>
     /// <returns>The error, or null on success.</returns>
-    internal SqlFailure? Begin(TransactionMode mode)
+    internal async ValueTask<SqlFailure?> BeginAsync(TransactionMode mode, CancellationToken cancellation)
     {
         if (IsOpen)
         {
             return Failed("cannot start a transaction within a transaction");
         }
 
-        Current ??= new NodeTransaction(backend, memory, mode);
-        IsOpen = true;
-        return null;
+        if (IsHeld)
+        {
+            IsOpen = true;
+            return await Current!.ChangeSavepointAsync(BeginNested, cancellation);
+        }
+
+        var transaction = new NodeTransaction(backend, memory, mode);
+        SqlFailure? failure = await transaction.LockAsync(cancellation);
+        (Current, IsOpen) = failure is null ? (transaction, true) : (null, false);
+        return failure;
     }
 
     /// <summary>Holds the client's transaction instead of committing it, or a new one if none is open.</summary>
@@ -101,9 +108,6 @@ internal sealed class ConnectionTransaction(ISqlBackend backend, ConnectionMemor
         (IsOpen, _isOfSavepoint) = (false, false);
         _savepoints.Clear();
     }
-
-    private async ValueTask<SqlFailure?> BeginAsync(TransactionMode mode, CancellationToken cancellation) =>
-        Begin(mode) ?? (IsHeld ? await Current!.ChangeSavepointAsync(BeginNested, cancellation) : null);
 
     private ValueTask<SqlFailure?> CommitAsync(CancellationToken cancellation)
     {

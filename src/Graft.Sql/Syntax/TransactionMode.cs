@@ -3,10 +3,10 @@ namespace Graft.Sqlite;
 /// <summary>Determines whether a connection's transaction takes the write lock.</summary>
 internal enum TransactionMode
 {
-    /// <summary>Takes the lock if the first statement writes.</summary>
+    /// <summary>Takes the lock at the first write.</summary>
     Deferred,
 
-    /// <summary>Takes the lock at the first statement.</summary>
+    /// <summary>Takes the lock when it begins.</summary>
     Immediate,
 
     /// <summary>Never takes the lock.</summary>

@@ -11,7 +11,10 @@ internal static class LockUses
             switch (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body))
             {
                 case SqlCommandKind.Transaction:
-                    return new LockUse(Token: TransactionCodec.ReadHead(body).Seed);
+                    // An unexpanded reference changes nothing, and its transaction may hold the lock.
+                    return CommitReference.Find(command) is null
+                        ? new LockUse(Token: TransactionCodec.ReadHead(body).Seed)
+                        : new LockUse(Bypasses: true);
                 case SqlCommandKind.Part:
                     (long upload, int number, ReadOnlyMemory<byte> bytes) = CommandParts.ReadPart(body);
                     bool hasToken = number == 0 && SqlCommandCodec.PeekOwnKind(bytes) == SqlCommandKind.Transaction;

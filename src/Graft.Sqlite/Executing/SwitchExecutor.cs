@@ -15,7 +15,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
 
     // The state was committed when this executor was opened. Entries applied since then may still be uncommitted, and
     // would be missing from a second copy.
-    protected override void Prepare()
+    protected override void Prepare(ReadOnlyMemory<byte> command)
     {
         if (_isUsed)
         {

@@ -167,7 +167,7 @@ internal sealed class ReplicaServices
         factory.Writer.IsDiskFull = _space is { } space ? () => space.IsUsedUp : null;
         factory.Temporary = _temporary;
         factory.TemporaryNames = TemporaryNames;
-        factory.Times = Options.Inline ? null : Queries.Times;
+        factory.Times = Options is { Inline: true, CountsStatements: false } ? null : Queries.Times;
         return factory;
     }
 

@@ -137,4 +137,7 @@ public sealed record SqliteOptions
     /// overflow the stack.
     /// </summary>
     internal bool Inline { get; init; }
+
+    /// <summary>Whether statement statistics are recorded even in a simulation, so that a test can count work.</summary>
+    internal bool CountsStatements { get; init; }
 }

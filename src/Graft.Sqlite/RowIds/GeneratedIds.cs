@@ -1,7 +1,7 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Allocates distinct rowids to this node's interactive transactions, so that the rowids are still free when each
+/// Allocates distinct rowids to this node's optimistic transactions, so that the rowids are still free when each
 /// transaction commits. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -27,10 +27,6 @@ internal sealed class GeneratedIds : IRowIdListener
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
     private readonly AppliedIds _applied = new();
-
-    // For each table, the end of the gap that is left for the rowids of the last overtaken transaction.
-    private readonly Dictionary<string, long> _gapEnds = new(StringComparer.Ordinal);
-    private ulong _overtaken;
     private long _begun;
     private int _open;
 
@@ -41,19 +37,13 @@ internal sealed class GeneratedIds : IRowIdListener
     /// Registers a new transaction. Dispose the returned allocator once the transaction's outcome is known.
     /// </summary>
     /// <param name="seed">The transaction's random seed.</param>
-    /// <param name="overtaken">The transaction's <see cref="LockRequest.Overtaken"/>.</param>
-    internal IdShare Open(ulong seed, ulong overtaken = 0)
+    /// <param name="isHolder">The value of <see cref="IdShare.IsHolder"/>.</param>
+    internal IdShare Open(ulong seed, bool isHolder = false)
     {
         lock (_gate)
         {
-            if (overtaken != 0 && overtaken != _overtaken)
-            {
-                _overtaken = overtaken;
-                _gapEnds.Clear();
-            }
-
             _open++;
-            return new IdShare(this, seed, ++_begun) { Overtaken = overtaken };
+            return new IdShare(this, seed, ++_begun) { IsHolder = isHolder };
         }
     }
 
@@ -113,6 +103,27 @@ internal sealed class GeneratedIds : IRowIdListener
         return contested;
     }
 
+    /// <summary>Returns whether SQLite's next rowid in a table may belong to an optimistic transaction.</summary>
+    internal bool IsReserved(string table)
+    {
+        lock (_gate)
+        {
+            return _tables.TryGetValue(table, out Table? known) && IsAheadOfLog(table, known);
+        }
+    }
+
+    internal void RecordHeld(IdShare share, IReadOnlyList<IdRun> inserted)
+    {
+        lock (_gate)
+        {
+            foreach (IdRun run in inserted)
+            {
+                Dictionary<IdShare, long> held = Of(run.Table).Held;
+                held[share] = Math.Max(held.GetValueOrDefault(share), run.First + run.Count - 1);
+            }
+        }
+    }
+
     internal long Next(IdShare share, string table, long highest)
     {
         lock (_gate)
@@ -122,6 +133,11 @@ internal sealed class GeneratedIds : IRowIdListener
             foreach ((IdShare other, long last) in known.Open)
             {
                 floor = other == share ? floor : Math.Max(floor, last);
+            }
+
+            foreach ((IdShare other, long last) in known.Held)
+            {
+                floor = other != share && last > floor && last - floor <= FollowedMax ? last : floor;
             }
 
             // A transaction that started at a distance above the highest rowid continues from its own last rowid.
@@ -140,13 +156,6 @@ internal sealed class GeneratedIds : IRowIdListener
                 known.Begun++;
             }
 
-            // A stalled holder of the write lock may have reserved the next rowids on its own node.
-            if (share.Overtaken != 0)
-            {
-                _gapEnds.TryAdd(table, floor + share.RandomOffset(DistanceMin));
-                floor = Math.Max(floor, _gapEnds[table]);
-            }
-
             return known.Open[share] = floor + 1;
         }
     }
@@ -158,6 +167,8 @@ internal sealed class GeneratedIds : IRowIdListener
             _open--;
             foreach (Table known in _tables.Values)
             {
+                known.Held.Remove(share);
+
                 // Transactions that are still open may not see the rows that this one inserted.
                 if (known.Open.Remove(share, out long last))
                 {
@@ -184,7 +195,7 @@ internal sealed class GeneratedIds : IRowIdListener
     {
         foreach ((IdShare share, long last) in known.Open)
         {
-            if (last > _applied.HighestSince(name, share.Number))
+            if (!share.IsHolder && last > _applied.HighestSince(name, share.Number))
             {
                 return true;
             }
@@ -207,6 +218,9 @@ internal sealed class GeneratedIds : IRowIdListener
     {
         /// <summary>The last rowid assigned to each open transaction.</summary>
         internal Dictionary<IdShare, long> Open { get; } = [];
+
+        /// <summary>The highest rowid that each holder of the write lock has inserted.</summary>
+        internal Dictionary<IdShare, long> Held { get; } = [];
 
         /// <summary>The highest rowid assigned to a finished transaction.</summary>
         internal long Ended { get; set; }

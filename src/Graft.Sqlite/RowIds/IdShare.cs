@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>Allocates the rowids of one interactive transaction. Thread-safe.</summary>
+/// <summary>Allocates the rowids of one interactive transaction. Use from one thread at a time.</summary>
 internal sealed class IdShare : IRowIds
 {
     /// <summary>Within this distance of the maximum rowid, SQLite chooses rowids itself.</summary>
@@ -9,6 +9,7 @@ internal sealed class IdShare : IRowIds
     private readonly GeneratedIds _all;
     private EntryRandom _random;
     private bool _isOver;
+    private Dictionary<string, IdList>? _repeated;
 
     internal IdShare(GeneratedIds all, ulong seed, long number) =>
         (_all, _random, Number) = (all, new EntryRandom(seed), number);
@@ -16,8 +17,8 @@ internal sealed class IdShare : IRowIds
     /// <summary>The transaction's one-based sequence number on this node, in order of start.</summary>
     internal long Number { get; }
 
-    /// <inheritdoc cref="LockRequest.Overtaken"/>
-    internal ulong Overtaken { get; init; }
+    /// <summary>Whether the transaction writes under the write lock, and so reserves no rowids.</summary>
+    internal bool IsHolder { get; init; }
 
     /// <summary>Call once the transaction has ended and its writes are visible to new transactions.</summary>
     public void Dispose()
@@ -30,7 +31,28 @@ internal sealed class IdShare : IRowIds
     }
 
     /// <inheritdoc/>
-    public long Next(string table, long highest) => _all.Next(this, table, highest);
+    public bool Chooses(string table) => !IsHolder || _repeated is not null || _all.IsReserved(table);
+
+    /// <inheritdoc/>
+    public long Next(string table, long highest) =>
+        _repeated is null
+            ? _all.Next(this, table, highest)
+            : Math.Max(highest + 1, _repeated.GetValueOrDefault(table)?.Take(table) ?? 0);
+
+    /// <summary>Records the rows that a call has inserted, so that optimistic transactions avoid their rowids.</summary>
+    internal void Record(IReadOnlyList<IdRun> inserted)
+    {
+        if (IsHolder && inserted.Count > 0)
+        {
+            _all.RecordHeld(this, inserted);
+        }
+    }
+
+    /// <summary>Makes <see cref="Next"/> return the rowids of another run of a call, until null is passed.</summary>
+    internal void Repeat(IReadOnlyList<IdRun>? inserted) =>
+        _repeated = inserted
+            ?.GroupBy(static run => run.Table, StringComparer.Ordinal)
+            .ToDictionary(static runs => runs.Key, static runs => new IdList(runs), StringComparer.Ordinal);
 
     /// <summary>Returns a random number between the distance and twice the distance.</summary>
     internal long RandomOffset(int distance) => distance + (long)(_random.Next() % (uint)distance);

@@ -25,12 +25,6 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     /// <summary>Whether the transaction has run a call and has not yet ended.</summary>
     internal bool IsActive => _run is { IsOpen: true };
 
-    /// <inheritdoc cref="TransactionRun.HasWritten"/>
-    internal bool HasWritten => IsActive && _run!.HasWritten;
-
-    /// <inheritdoc cref="TransactionRun.NeedsCommit"/>
-    internal bool NeedsCommit => IsActive && _run!.NeedsCommit;
-
     /// <summary>The limits that the session was opened with; null before its first call.</summary>
     internal WriteLimits? Limits => _session?.Limits;
 
@@ -38,8 +32,16 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     internal bool CanRenew =>
         _isReusable && !_isAbandoned && fork.CanRenew && !IsActive && _session is not { Temporary.IsUsed: true };
 
-    /// <inheritdoc cref="TransactionRun.CopyCalls"/>
-    internal TransactionCall[] CopyCalls() => IsActive ? _run!.CopyCalls() : [];
+    /// <summary>Whether the fork can no longer run the transaction.</summary>
+    internal bool IsBroken => IsLost || !_isReusable;
+
+    /// <inheritdoc cref="TransactionRun.Replay"/>
+    internal SqlFailure? Replay(IReadOnlyList<TransactionCall> calls)
+    {
+        bool wasActive = IsActive;
+        _next = wasActive ? null : Settings;
+        return wasActive || calls.Count > 0 ? Run().Replay(calls) : null;
+    }
 
     /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
     internal void Suspend() => fork.Suspend();

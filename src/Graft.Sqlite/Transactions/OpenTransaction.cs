@@ -8,18 +8,23 @@ namespace Graft.Sqlite;
 /// <param name="manager">The manager that owns the transaction.</param>
 /// <param name="id">The transaction's id on this node.</param>
 /// <param name="options">The options that the transaction was begun with.</param>
+/// <param name="writeLock">The transaction's use of the write lock; null for an optimistic transaction.</param>
 /// <param name="time">The clock.</param>
 #pragma warning disable CA1001 // The wait handle of _callLock is never used, so the semaphore needs no disposal.
 internal sealed class OpenTransaction(
     TransactionManager manager,
     ulong id,
     SqlTransactionOptions options,
+    TransactionLock? writeLock,
     TimeProvider time
 )
 #pragma warning restore CA1001
 {
     // Longer SQL texts contain inline values, and are not kept for conflict reports.
     private const int KeptTextBytes = 4096;
+
+    // A larger commit may have to be sent in parts, and gains little from saving a call.
+    private const int ReferableBytesMax = 256 << 10;
 
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
@@ -28,13 +33,10 @@ internal sealed class OpenTransaction(
     private readonly List<string> _texts = [];
     private long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
-    private readonly Lock _fork = new();
-    private ForkedSession? _forked;
     private IRowIds? _ids;
     private SqlFailure? _endReason;
     private long _bytes;
     private int _users = 1;
-    private RunningTransaction? _running;
     private TrackedWork? _work;
 
     /// <summary>Creates the error for a transaction that has lost its fork and must be retried.</summary>
@@ -49,20 +51,36 @@ internal sealed class OpenTransaction(
     internal ulong Id { get; } = id;
 
     /// <summary>The last log entry that the transaction is known to see.</summary>
-    internal LogIndex BeganAt { get; set; }
+    internal LogIndex BeganAt
+    {
+        get => LogIndex.Max(field, writeLock?.Index ?? default);
+        set;
+    }
 
     /// <summary>Deduplicates the calls of a remote client.</summary>
     internal RepeatedCalls Repeated { get; } = new();
 
     internal SqlTransactionOptions Options { get; } = options;
 
-    /// <summary>The transaction's use of the write lock; null for an optimistic transaction.</summary>
-    internal TransactionLock? WriteLock { get; init; }
+    /// <summary>The transaction's use of the write lock; null unless it has asked for the lock.</summary>
+    internal TransactionLock? WriteLock => writeLock is { IsRequested: true } ? writeLock : null;
+
+    /// <summary>Whether the transaction writes without the write lock.</summary>
+    internal bool IsOptimistic => writeLock is null;
+
+    /// <summary>Runs the calls. Created by <see cref="Track"/>, before other threads can find the transaction.</summary>
+    internal TransactionRunner Runner => field ??= new TransactionRunner(manager, this, writeLock);
+
+    /// <summary>Whether the client should commit with a <see cref="CommitReference"/>.</summary>
+    internal bool IsReferable =>
+        Runner.Last is { HasWritten: true, CommandBytes: <= ReferableBytesMax } && manager.OffersReferences;
 
     internal LockOutcome LockOutcome =>
         WriteLock?.State switch
         {
-            null => Options.TakesWriteLock ? LockOutcome.Off : LockOutcome.NotRequested,
+            null => IsOptimistic && (Options.TakesWriteLock || Options.LocksAtFirstWrite)
+                ? LockOutcome.Off
+                : LockOutcome.NotRequested,
             WriteLockState.Yielded => LockOutcome.Yielded,
             WriteLockState.Lost => LockOutcome.Lost,
             _ => LockOutcome.Held,
@@ -73,8 +91,11 @@ internal sealed class OpenTransaction(
         Options.LifeMax < SqlTransactionOptions.LifeCeiling ? Options.LifeMax : SqlTransactionOptions.LifeCeiling;
 
     /// <summary>The longest wait for the write lock.</summary>
-    internal TimeSpan LockTimeout =>
-        Options.LockTimeout > TimeSpan.Zero && Options.LockTimeout < Lifetime ? Options.LockTimeout : Lifetime;
+    internal TimeSpan LockTimeout
+    {
+        get => field > TimeSpan.Zero && field < Lifetime ? field : Lifetime;
+        set;
+    } = options.LockTimeout;
 
     /// <summary>Whether the transaction waits for the write lock, and has no fork yet.</summary>
     internal bool IsQueued { get; set; }
@@ -101,9 +122,6 @@ internal sealed class OpenTransaction(
     internal TimeSpan IdleFor =>
         Volatile.Read(ref _users) > 0 ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _lastUsed));
 
-    /// <summary>Whether the transaction's fork is lost, and won't be replaced.</summary>
-    internal bool IsLost => Volatile.Read(ref _forked) is { IsLost: true } && WriteLock is not { IsBehind: true };
-
     /// <summary>The reason the transaction has expired; null if no time limit has been reached.</summary>
     internal string? WhyExpired
     {
@@ -127,20 +145,8 @@ internal sealed class OpenTransaction(
     /// <summary>Whether the manager is ending the transaction, which may have to wait for a running call.</summary>
     internal bool IsEnding { get; set; }
 
-    /// <inheritdoc cref="WriteLimits.Allowed"/>
-    internal TimeSpan TimeLimit => Volatile.Read(ref _forked)?.Limits?.Allowed ?? TimeSpan.Zero;
-
     /// <summary>Lists the transaction as activity until it is closed.</summary>
-    internal void Track() => _work = manager.Activity.Track(_running = new RunningTransaction(manager, this));
-
-    /// <inheritdoc cref="ForkedSession.Abandon"/>
-    internal void Abandon()
-    {
-        lock (_fork)
-        {
-            _forked?.Abandon();
-        }
-    }
+    internal void Track() => _work = manager.Activity.Track(Runner.Activity);
 
     /// <summary>Begins the transaction. <see cref="Admit"/> must be called next.</summary>
     internal void Begin(ForkedSession forked, in TransactionHead head, StatementRights? rights)
@@ -148,7 +154,7 @@ internal sealed class OpenTransaction(
         forked.Begin(head, rights);
         _began = WriteLock is null ? _began : time.GetTimestamp();
         _ids = head.Ids;
-        Volatile.Write(ref _forked, forked);
+        Runner.Begin(forked);
     }
 
     /// <summary>
@@ -177,7 +183,8 @@ internal sealed class OpenTransaction(
             chunks.End(last);
             return new StreamingResult(chunks, Task.CompletedTask)
             {
-                OnTake = WriteLock is null ? null : WriteLock.Touch,
+                OnTake = writeLock is null ? null : writeLock.Touch,
+                OnlyChunk = chunks.IsLarge ? default : last,
             };
         }
         catch
@@ -207,9 +214,8 @@ internal sealed class OpenTransaction(
     )
     {
         byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
-        ReadOnlyMemory<byte> result = default;
         return await SerializeAsync(
-            async forked =>
+            async () =>
             {
                 HasOnlyRead = false;
                 if (!manager.HasSameRights(this))
@@ -223,35 +229,45 @@ internal sealed class OpenTransaction(
                     throw TransactionRefusedException.Of(changed);
                 }
 
-                _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
-                await (WriteLock?.ConfirmAsync() ?? Task.CompletedTask);
-                forked = await RunOnCurrentDataAsync(RunAsync, fork =>
-                    WriteLock!.CheckAsync(fork.Run().CheckCommand(Options.User))
+                Runner.AllowTime(request.TimeLimit);
+                TransactionStep step = await CloseOnRefusalAsync(
+                    Runner.CallAsync(call, chunks, cancellation),
+                    cancellation
                 );
-                if (WriteLock is { IsLost: true } && forked.HasWritten && manager.Locks(Options))
+                _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
+                ReadOnlyMemory<byte> result = step.Result;
+
+                // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
+                if (
+                    InlineWork.IsOwnEvent
+                    && (result.Length > PendingRead.InlineResultBytesMax || chunks is { IsLarge: true })
+                )
                 {
-                    forked = await RegainLockAsync(forked.CopyCalls()[..^1], cancellation);
-                    chunks?.Restart();
-                    await RunAsync(forked);
+                    await Task.Yield();
                 }
 
-                if (!forked.IsActive)
+                if (!step.IsOpen)
                 {
                     await CloseAsync(SqlAnswerCodec.Decode(result).FirstFailure ?? TransactionRefusedException.Ended);
                     return result;
                 }
 
                 SqlFailure? reason =
-                    Options.IsReadOnly && forked.HasWritten
+                    Options.IsReadOnly && step.HasWritten
                         ? new SqlFailure(
                             SqlFailure.OfRequest,
                             ResultCode.ReadOnly,
                             "attempt to write a readonly database"
                         )
-                        : manager.ReserveCallMemory(forked.Run().CommandBytes, ref _bytes, Options.Asker);
+                        : manager.ReserveCallMemory(step.CommandBytes, ref _bytes, Options.Asker);
                 if (reason is null)
                 {
-                    HasOnlyRead = !forked.NeedsCommit;
+                    HasOnlyRead = !step.NeedsCommit;
+                    if (IsOptimistic && step.HasWritten)
+                    {
+                        manager.Writers.RecordCall(Id);
+                    }
+
                     return result;
                 }
 
@@ -260,20 +276,6 @@ internal sealed class OpenTransaction(
             },
             cancellation
         );
-
-        async Task RunAsync(ForkedSession fork)
-        {
-            await manager.Workers.RunAsync(() => result = _running!.Run(call, () => fork.Run().Call(call, chunks)));
-
-            // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
-            if (
-                InlineWork.IsOwnEvent
-                && (result.Length > PendingRead.InlineResultBytesMax || chunks is { IsLarge: true })
-            )
-            {
-                await Task.Yield();
-            }
-        }
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
@@ -286,38 +288,21 @@ internal sealed class OpenTransaction(
     /// </exception>
     internal ValueTask<byte[]?> PrepareAsync(CancellationToken cancellation) =>
         SerializeAsync(
-            async forked =>
+            async () =>
             {
-                byte[]? command = null;
-                SqlFailure? reason = null;
-                if (forked.NeedsCommit)
-                {
-                    // The check of the last call included the commit.
-                    forked = await RunOnCurrentDataAsync(
-                        fork => manager.Workers.RunAsync(() => Prepare(fork.Run())),
-                        _ => Task.FromResult(reason is null)
-                    );
-                }
-
-                if (reason is null || !forked.IsActive)
+                TransactionStep step = Runner.Last.NeedsCommit
+                    ? await CloseOnRefusalAsync(Runner.PrepareAsync(), cancellation)
+                    : new TransactionStep();
+                (byte[]? command, SqlFailure? reason) = (step.Command, step.Failure);
+                if (reason is null || !step.IsOpen)
                 {
                     await CloseAsync(
                         reason ?? TransactionRefusedException.Ended,
-                        keepsIds: command is not null && !SqlAnswerCodec.IsDone(command)
+                        isCommitting: command is not null && !SqlAnswerCodec.IsDone(command)
                     );
                 }
 
                 return reason is null ? command : throw TransactionRefusedException.Of(reason);
-
-                void Prepare(TransactionRun run)
-                {
-                    reason = run.WhyNotCommit();
-                    if (reason is null)
-                    {
-                        command = run.HasWritten ? run.Command() : run.LocalResult();
-                        _forked!.RollBack();
-                    }
-                }
             },
             cancellation
         );
@@ -326,7 +311,6 @@ internal sealed class OpenTransaction(
     /// <param name="reason">The error that later calls receive; null if the user requested the rollback.</param>
     internal async ValueTask EndAsync(SqlFailure? reason = null)
     {
-        WriteLock?.Release();
         Task lockTask = EnterAsync();
         if (reason is not null && !lockTask.IsCompleted)
         {
@@ -334,14 +318,11 @@ internal sealed class OpenTransaction(
             _work?.TryStop(reason);
         }
 
+        writeLock?.Release();
         while (reason is null && !lockTask.IsCompleted)
         {
             // The running statement's result is not needed, so interrupt the statement.
-            lock (_fork)
-            {
-                _forked?.Interrupt();
-            }
-
+            Runner.Interrupt(abandons: false);
             try
             {
                 await lockTask.WaitAsync(InterruptPause, time);
@@ -373,10 +354,14 @@ internal sealed class OpenTransaction(
     /// <param name="isCommitted">Whether the transaction was committed.</param>
     internal void Settle(SqlFailure? failure, bool isCommitted = false)
     {
-        WriteLock?.Release();
+        writeLock?.Release();
         Interlocked.Exchange(ref _ids, null)?.Dispose();
         _work?.End();
-        manager.Remove(this);
+        if (!manager.Remove(this))
+        {
+            return;
+        }
+
         if (isCommitted)
         {
             manager.RecordCommit();
@@ -388,122 +373,40 @@ internal sealed class OpenTransaction(
         }
     }
 
-    // Runs a step of the transaction, and returns the fork on which it ran. The holder of the write lock may have a
-    // fork that lacks writes in flight. Unless the result is valid despite those, the step runs again after them.
-    private async ValueTask<ForkedSession> RunOnCurrentDataAsync(
-        Func<ForkedSession, Task> run,
-        Func<ForkedSession, Task<bool>> isValid
+    /// <inheritdoc cref="TransactionLock.WatchClient"/>
+    internal CancellationTokenRegistration WatchClient(CancellationToken cancellation) =>
+        writeLock?.WatchClient(cancellation) ?? default;
+
+    private async ValueTask<TransactionStep> CloseOnRefusalAsync(
+        ValueTask<TransactionStep> step,
+        CancellationToken cancellation
     )
     {
-        ForkedSession forked = _forked!;
-        if (WriteLock is { IsBehind: true } writeLock)
-        {
-            TransactionCall[] earlier = forked.CopyCalls();
-            bool hasRun = !writeLock.CanCatchUp;
-            try
-            {
-                await (hasRun ? run(forked) : Task.CompletedTask);
-                if (hasRun && await isValid(forked))
-                {
-                    return forked;
-                }
-            }
-            catch (SqliteException) when (forked.IsLost)
-            {
-                // One of the earlier writes has replaced the database.
-                forked.MarkBroken();
-                if (!await writeLock.CatchUpAsync())
-                {
-                    throw;
-                }
-            }
-
-            if (!writeLock.IsBehind || await writeLock.CatchUpAsync())
-            {
-                forked = await ReplayOnNewForkAsync(earlier, LockOutcome);
-            }
-            else if (hasRun)
-            {
-                return forked;
-            }
-        }
-
-        await run(forked);
-        return forked;
-    }
-
-    // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer that has lost the
-    // lock takes it again, and validates its earlier calls now. A transaction that only reads needs neither.
-    private async ValueTask<ForkedSession> RegainLockAsync(TransactionCall[] earlier, CancellationToken cancellation)
-    {
-        LockOutcome loss = LockOutcome;
         try
         {
-            await WriteLock!.AcquireAsync(_forked!.Settings.Head.Seed, LockTimeout, cancellation);
-            await WriteLock.CatchUpAsync();
+            return await step;
         }
-        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
+        catch (TransactionRefusedException refusal) when (!refusal.IsLockTimeout)
         {
-            const string Message = "the write lock could not be taken again in time; retry the transaction";
-            SqlFailure failure = loss.Explain(new SqlFailure(SqlFailure.OfRequest, ResultCode.BusySnapshot, Message));
-            await CloseAsync(failure);
+            await CloseAsync(refusal.Failure);
             cancellation.ThrowIfCancellationRequested();
-            throw TransactionRefusedException.Of(failure);
-        }
-
-        return await ReplayOnNewForkAsync(earlier, loss);
-    }
-
-    private async ValueTask<ForkedSession> ReplayOnNewForkAsync(TransactionCall[] calls, LockOutcome cause)
-    {
-        SqlFailure? failure = null;
-        try
-        {
-            ForkedSession forked = await manager.ForkAgainAsync(TakeFork()!);
-            Volatile.Write(ref _forked, forked);
-            BeganAt = LogIndex.Max(BeganAt, WriteLock!.Index);
-            if (calls.Length > 0)
-            {
-                await manager.Workers.RunAsync(() => failure = forked.Run().Replay(calls));
-            }
-
-            if (failure is null)
-            {
-                return forked;
-            }
-        }
-        catch (Exception exception) when (exception is TransactionRefusedException or InvalidOperationException)
-        {
-            failure = Gone($" ({exception.Message})");
-        }
-
-        failure = cause.Explain(failure);
-        await CloseAsync(failure);
-        throw TransactionRefusedException.Of(failure);
-    }
-
-    /// <summary>Detaches the fork, which no call may be using.</summary>
-    internal ForkedSession? TakeFork()
-    {
-        lock (_fork)
-        {
-            return Interlocked.Exchange(ref _forked, null);
+            throw;
         }
     }
 
-    private async ValueTask<T> SerializeAsync<T>(Func<ForkedSession, ValueTask<T>> work, CancellationToken cancellation)
+    private async ValueTask<T> SerializeAsync<T>(Func<ValueTask<T>> work, CancellationToken cancellation)
     {
         Interlocked.Increment(ref _users);
-        WriteLock?.SetBusy(true);
+        writeLock?.SetBusy(true);
         try
         {
-            await using CancellationTokenRegistration watch = WriteLock?.WatchClient(cancellation) ?? default;
+            await using CancellationTokenRegistration watch = WatchClient(cancellation);
             await _callLock.WaitAsync(cancellation);
             try
             {
                 T result = (_endReason ?? _work?.Reason) is { } endReason
                     ? throw TransactionRefusedException.Of(endReason)
-                    : await work(_forked!);
+                    : await work();
                 return _work?.Reason is { } stopped ? throw TransactionRefusedException.Of(stopped) : result;
             }
             catch (Exception) when (_work?.Reason is { } stopped)
@@ -513,7 +416,7 @@ internal sealed class OpenTransaction(
             }
             catch (SqliteException exception)
             {
-                _forked?.MarkBroken();
+                Runner.MarkBroken();
                 manager.Failed?.Invoke(exception);
                 SqlFailure conflict = MemoryScope.IsShortage(exception)
                     ? MemoryErrors.Transaction
@@ -537,11 +440,11 @@ internal sealed class OpenTransaction(
         Volatile.Write(ref _lastUsed, time.GetTimestamp());
         if (Interlocked.Decrement(ref _users) == 0)
         {
-            WriteLock?.SetBusy(false);
+            writeLock?.SetBusy(false);
         }
     }
 
-    private async ValueTask CloseAsync(SqlFailure reason, bool keepsIds = false)
+    private async ValueTask CloseAsync(SqlFailure reason, bool isCommitting = false)
     {
         if (_endReason is not null)
         {
@@ -550,13 +453,10 @@ internal sealed class OpenTransaction(
 
         reason = _work?.End() ?? reason;
         Volatile.Write(ref _endReason, reason);
+        manager.Writers.Remove(Id);
         manager.Forget(ref _bytes, Options.Asker);
-        if (TakeFork() is { } forked)
-        {
-            await manager.TakeBackAsync(forked);
-        }
-
-        if (!keepsIds)
+        await Runner.CloseAsync(isCommitting);
+        if (!isCommitting)
         {
             Settle(reason);
         }

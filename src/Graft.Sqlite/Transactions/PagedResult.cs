@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 internal sealed class PagedResult(StreamingResult result, QueryPrincipal asker, string? user) : IAsyncDisposable
 {
     // Sending a part makes several copies that no budget counts. With its headers, it fits a pooled buffer of 1 MiB.
-    private const int PartBytesMax = (1 << 20) - 1024;
+    internal const int PartBytesMax = (1 << 20) - 1024;
 
     private readonly Lock _gate = new();
     private ReadOnlyMemory<byte> _rest;

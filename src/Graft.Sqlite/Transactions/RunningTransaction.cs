@@ -24,11 +24,11 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
     public bool IsBlocking =>
         transaction.WriteLock is { HasWaiters: true } || (_isRunning && manager.Workers.HasWaiters);
 
-    public TimeSpan TimeLimit => transaction.TimeLimit;
+    public TimeSpan TimeLimit => transaction.Runner.TimeLimit;
 
     public void Interrupt(SqlFailure reason)
     {
-        transaction.Abandon();
+        transaction.Runner.Interrupt(abandons: true);
         if (!transaction.IsEnding)
         {
             TransactionManager.End(transaction, reason);
@@ -36,12 +36,12 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
     }
 
     /// <summary>Runs an encoded call. Call this on the call's thread, so that waiting for one doesn't count.</summary>
-    internal T Run<T>(byte[] call, Func<T> run)
+    internal void Run(byte[]? call, Action run)
     {
-        (_call, _isRunning) = (call, true);
+        (_call, _isRunning) = (call ?? _call, true);
         try
         {
-            return run();
+            run();
         }
         finally
         {

@@ -19,6 +19,19 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     private long _idleSince = Busy;
     private volatile bool _hasStalled;
 
+    /// <summary>Whether the transaction has asked for the lock. A deferred one does so at its first write.</summary>
+    internal bool IsRequested
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Whether the transaction has ended, or is being rolled back. Thread-safe.</summary>
+    internal bool IsReleased => _released.IsCancellationRequested;
+
+    /// <summary>The last grant; null before it.</summary>
+    internal LockRequest? Request => _request;
+
     /// <summary>The state. Thread-safe.</summary>
     internal WriteLockState State => Volatile.Read(ref _request)?.State ?? WriteLockState.Waiting;
 
@@ -31,20 +44,15 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     /// <inheritdoc cref="LockRequest.IsBehind"/>
     internal bool IsBehind => _request is { IsBehind: true };
 
-    /// <summary>Whether the transaction is behind, and can catch up without waiting.</summary>
-    internal bool CanCatchUp => _request is { IsBehind: true, Applied.IsCompleted: true };
+    /// <summary>An index that the transaction's results include.</summary>
+    internal LogIndex Index => _request?.Index ?? default;
 
-    /// <summary>An index that the transaction's snapshot includes.</summary>
-    internal LogIndex Index => _request is { IsBehind: false } request ? request.Index : default;
-
-    /// <inheritdoc cref="LockRequest.Overtaken"/>
-    internal ulong Overtaken => _request?.Overtaken ?? 0;
-
-    /// <summary>Waits for the lock, at the start of the transaction or after a loss.</summary>
+    /// <summary>Waits for the lock, at the start of the transaction, at its first write or after a loss.</summary>
     /// <exception cref="TransactionRefusedException">The wait timed out, or the transaction was ended.</exception>
     internal async Task AcquireAsync(ulong token, TimeSpan timeout, CancellationToken cancellationToken)
     {
         Volatile.Write(ref _request, null);
+        (IsRequested, _hasStalled) = (true, false);
         using var timer = new CancellationTokenSource(WaitTime.Clamp(timeout), time);
         using var any = CancellationTokenSource.CreateLinkedTokenSource(
             timer.Token,
@@ -70,29 +78,29 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
         }
     }
 
-    /// <summary>Returns whether the writes in flight are known to leave the transaction's results unchanged.</summary>
-    /// <param name="command">The result of <see cref="TransactionRun.CheckCommand"/>.</param>
-    internal async Task<bool> CheckAsync(byte[]? command) =>
-        command is not null && !CanCatchUp && await writeLock.CheckAsync(_request!, command);
+    /// <inheritdoc cref="IWriteLock.WaitForEarlierWritesAsync"/>
+    internal Task<bool> WaitForEarlierWritesAsync() => writeLock.WaitForEarlierWritesAsync(_request!);
 
     /// <inheritdoc cref="IWriteLock.CatchUpAsync"/>
     internal Task<bool> CatchUpAsync() => writeLock.CatchUpAsync(_request!);
 
     /// <summary>Reports the end of a stall, if any, and learns whether the leader has taken the lock.</summary>
     internal Task ConfirmAsync() =>
-        Interlocked.Exchange(ref _hasStalled, false) ? writeLock.RenewAsync(_request!) : Task.CompletedTask;
+        Interlocked.Exchange(ref _hasStalled, false) && _request is { } request
+            ? writeLock.RenewAsync(request)
+            : Task.CompletedTask;
 
     /// <summary>Records that the client has begun to wait for a call, or is no longer waiting. Thread-safe.</summary>
     internal void SetBusy(bool isBusy)
     {
-        _hasStalled |= MeasureIdle() >= limit;
+        _hasStalled |= MeasureIdle() >= LockRequest.Shorten(limit);
         Volatile.Write(ref _idleSince, isBusy ? Busy : time.GetTimestamp());
     }
 
     /// <summary>Restarts the idle time, because the client is reading a result. Thread-safe.</summary>
     internal void Touch()
     {
-        _hasStalled |= MeasureIdle() >= limit;
+        _hasStalled |= MeasureIdle() >= LockRequest.Shorten(limit);
         if (Volatile.Read(ref _idleSince) is not Busy and var since)
         {
             Interlocked.CompareExchange(ref _idleSince, time.GetTimestamp(), since);

@@ -18,6 +18,7 @@ internal sealed unsafe class IdSource : IDisposable
     // A fixed charge per rowid, because the lookup's own steps are not counted in the running statement.
     internal const int StepsEach = 16;
 
+    private const int InsertedRunsMax = 256;
     private const int Utf8 = 1;
     private const int DirectOnly = 0x80000;
 
@@ -36,10 +37,11 @@ internal sealed unsafe class IdSource : IDisposable
     private IRowIds? _share;
     private bool _isReplay;
     private long _callCount;
+    private (byte[] Bytes, string Name) _lastTable = ([], "");
 
     internal IdSource(WriterSession session)
     {
-        (_session, _gaps, _rewriter) = (session, new AutoincrementGaps(session), new InsertRewriter(Find));
+        (_session, _gaps, _rewriter) = (session, new AutoincrementGaps(session), new InsertRewriter(FindToRewrite));
         SqliteConnection connection = session.Connection;
         int code;
         fixed (byte* name = "graft_id\0"u8)
@@ -71,11 +73,8 @@ internal sealed unsafe class IdSource : IDisposable
     /// <summary>An error local to this node that occurred during a rowid lookup.</summary>
     internal SqliteException? Failure { get; private set; }
 
-    /// <summary>
-    /// Whether the statement was given new rowids, so that inserts must be recorded to find out which rowids were
-    /// actually used.
-    /// </summary>
-    internal bool IsChoosing => _given.Count > 0 && !_isReplay;
+    /// <summary>The rowids that the last call inserted, unless it was a replay. Long lists are incomplete.</summary>
+    internal IdList Inserted { get; } = new();
 
     public void Dispose() => EndLookups();
 
@@ -124,6 +123,7 @@ internal sealed unsafe class IdSource : IDisposable
     {
         (_ids, _isReplay, _share, Taken, Failure) = (ids, isAgain, share, null, null);
         _rewriter.Begin();
+        Inserted.Clear();
         if (isAgain)
         {
             ids.Rewind();
@@ -185,7 +185,27 @@ internal sealed unsafe class IdSource : IDisposable
     }
 
     /// <summary>Records an insert into any table.</summary>
-    internal void RecordInserted(long rowId) => _inserted.Add(rowId);
+    internal void RecordInserted(ReadOnlySpan<byte> table, long rowId)
+    {
+        if (_isReplay || _ids is null)
+        {
+            return;
+        }
+
+        if (_given.Count > 0)
+        {
+            _inserted.Add(rowId);
+        }
+
+        if (rowId is > 0 and < long.MaxValue - IdShare.Headroom && Inserted.Runs.Count < InsertedRunsMax)
+        {
+            _lastTable = table.SequenceEqual(_lastTable.Bytes) ? _lastTable : (table.ToArray(), NameText.Of(table));
+            Inserted.Add(_lastTable.Name, rowId);
+        }
+    }
+
+    private InsertTarget? FindToRewrite(string name) =>
+        Find(name) is { } target && _share?.Chooses(target.Name) != false ? target : null;
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void Call(nint context, int count, nint* values)

@@ -391,11 +391,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
                 hooks.Pieces.RecordInsert(SqliteLibrary.Span(table), rowId);
                 hooks.Merges.RecordInsert(SqliteLibrary.Span(table));
                 hooks.OpenIds?.RecordApplied(SqliteLibrary.Span(table), rowId);
-            }
-
-            if (operation == (int)AuthorizerAction.Insert && hooks.Ids is { IsChoosing: true } ids)
-            {
-                ids.RecordInserted(rowId);
+                hooks.Ids?.RecordInserted(SqliteLibrary.Span(table), rowId);
             }
 
             if (operation == (int)AuthorizerAction.Insert && OwnNames.IsRowOfVirtual(SqliteLibrary.Span(table)))

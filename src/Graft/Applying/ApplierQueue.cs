@@ -111,6 +111,24 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         deadlines?.Set(this, Instant.Earlier(read.Deadline, deadlines.Now + PendingRead.SweepInterval));
     }
 
+    /// <summary>Enforces the deadline of a read that bypasses the queue. Returns false if the queue has stopped.</summary>
+    internal bool TryBeginAtOnce(PendingRead read)
+    {
+        lock (_gate)
+        {
+            if (_isStopping || _isClosed)
+            {
+                return false;
+            }
+
+            _readsQueued++;
+            BeginRead_NeedsLock(read);
+        }
+
+        deadlines?.Set(this, Instant.Earlier(read.Deadline, deadlines.Now + PendingRead.SweepInterval));
+        return true;
+    }
+
     /// <summary>Schedules a commit request within the given time. Requires <see cref="KeepsDeadlines"/>.</summary>
     internal void CommitWithin(TimeSpan time)
     {

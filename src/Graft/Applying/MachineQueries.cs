@@ -23,6 +23,23 @@ internal sealed class MachineQueries(
         _concurrent.Add(AnswerConcurrentlyAsync(read));
     }
 
+    /// <inheritdoc cref="ILockingStateMachine.UseOf"/>
+    internal QueryUse UseOf(PendingRead read) =>
+        read.Query is { } query && machine is ILockingStateMachine locking ? locking.UseOf(query) : QueryUse.Ordinary;
+
+    /// <summary>Starts a call of an open transaction, which need not wait for queued entries. Thread-safe.</summary>
+    /// <returns>False if the read must be queued.</returns>
+    internal bool TryStartInTransaction(PendingRead read)
+    {
+        if (UseOf(read) != QueryUse.InTransaction || !queue.TryBeginAtOnce(read))
+        {
+            return false;
+        }
+
+        _ = AnswerConcurrentlyAsync(read);
+        return true;
+    }
+
     /// <summary>Starts the queued queries that may run during the current request. Thread-safe.</summary>
     internal void AnswerOvertaking()
     {

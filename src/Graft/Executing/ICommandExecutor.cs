@@ -9,6 +9,9 @@ namespace Graft;
 /// </remarks>
 internal interface ICommandExecutor : IAsyncDisposable
 {
+    /// <summary>The executor that the state machine opened, if this one only wraps it; otherwise this one.</summary>
+    ICommandExecutor Unwrapped => this;
+
     /// <summary>
     /// Runs work on the executor's thread, or inline in a simulation. <see cref="Execute"/>, <see cref="Refuse"/> and
     /// <see cref="IEffectsParts.Read"/> may only be called by such work.

@@ -74,6 +74,8 @@ internal sealed class ApplyPipeline
     /// <inheritdoc cref="Applier.Serving"/>
     internal PendingSince Serving => _applier.Serving;
 
+    internal PublishedLease Lease => _view.Lease;
+
     /// <summary>The last committed entry, as of the core's latest output.</summary>
     internal LogIndex Committed { get; private set; }
 

@@ -187,7 +187,8 @@ internal sealed class GroupReads
         read.AskedAt = now;
         _confirming.Add(id, read);
         ReadLevel level = read.Consistency.Kind == ReadConsistencyKind.Lease ? ReadLevel.Lease : ReadLevel.Linearizable;
-        _core.Read(id, level, left, now);
+        bool takesLock = read.Consistency.PrecedesLock || _applier.UseOf(read) == QueryUse.TakesLock;
+        _core.Read(id, level, left, ignoresFloor: takesLock, now);
     }
 
     /// <summary>Handles the core's result for a read that needed confirmation.</summary>

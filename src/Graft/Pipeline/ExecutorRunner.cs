@@ -28,7 +28,6 @@ internal sealed class ExecutorRunner
 
     // The job whose parts are being read.
     private ExecutionJob? _transfer;
-    private CheckJob? _check;
     private long _heldBytes;
     private bool _isEnded;
     private bool _isRunning;
@@ -57,6 +56,20 @@ internal sealed class ExecutorRunner
 
     /// <summary>Whether the runner is working, and will report when it pauses.</summary>
     internal bool IsBusy => _isBusy;
+
+    /// <summary>Whether the runner has finished all of its jobs, and accepts more.</summary>
+    internal bool IsIdle
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return !_isBusy && !_isEnded && _jobs.Count == 0;
+            }
+        }
+    }
+
+    internal ICommandExecutor Executor => _executor.Unwrapped;
 
     /// <summary>Whether the runner will report as soon as the current job is finished.</summary>
     internal bool IsReportRequested => Volatile.Read(ref _isReportRequested);
@@ -95,7 +108,7 @@ internal sealed class ExecutorRunner
         !_stopped.Task.IsCompleted
         && (
             _transfer is null
-                ? !_isEnded && (_jobs.Count > 0 || _check is not null) && _heldBytes < HeldBytesLimit
+                ? !_isEnded && _jobs.Count > 0 && _heldBytes < HeldBytesLimit
                 : _parts.Count < PartsReadAhead && _transfer.State == JobState.Executed
         );
 
@@ -105,15 +118,6 @@ internal sealed class ExecutorRunner
         lock (_gate)
         {
             _jobs.Enqueue(job);
-        }
-    }
-
-    /// <summary>Queues a check behind the jobs, in place of any check that has not started.</summary>
-    internal void Add(CheckJob check)
-    {
-        lock (_gate)
-        {
-            _check = check;
         }
     }
 
@@ -218,8 +222,7 @@ internal sealed class ExecutorRunner
     {
         do
         {
-            CheckJob? check;
-            while (TakeNext(out check) is { } job)
+            while (TakeNext() is { } job)
             {
                 Advance(job);
                 if (Interlocked.Exchange(ref _isReportRequested, false))
@@ -229,7 +232,6 @@ internal sealed class ExecutorRunner
                 }
             }
 
-            check?.Run(_executor, _crashes);
             _crashes.End();
             Volatile.Write(ref _isReportRequested, false);
 
@@ -238,11 +240,10 @@ internal sealed class ExecutorRunner
         } while (!TryBecomeIdle());
     }
 
-    private ExecutionJob? TakeNext(out CheckJob? check)
+    private ExecutionJob? TakeNext()
     {
         lock (_gate)
         {
-            check = HasWork && _transfer is null && _jobs.Count == 0 ? Interlocked.Exchange(ref _check, null) : null;
             _isBusy = HasWork;
             return _isBusy ? _transfer ?? _jobs.Dequeue() : null;
         }

@@ -7,7 +7,7 @@ namespace Graft;
 /// <remarks>
 /// <code>
 /// request:  state u8 · token u64 · limit, 100 ns, u64 · idle time, 100 ns, u64
-/// response: state u8 · index u64 · whether others wait u8 · overtaken token u64
+/// response: state u8 · index u64 · whether others wait u8 · zero u64, which release 0.4.0 expects
 /// </code>
 /// </remarks>
 internal static class LockCall
@@ -30,7 +30,6 @@ internal static class LockCall
         var reader = new WireReader(reply.Body.Span);
         (var state, var index) = ((WriteLockState)reader.ReadByte(), new LogIndex(reader.ReadUInt64()));
         request.HasWaiters = reader.ReadByte() == 1;
-        request.Overtaken = Math.Max(request.Overtaken, reader.ReadUInt64());
         return reply.Status == ReplyStatus.Done && !reader.HasFailed ? (state, index) : null;
     }
 
@@ -85,7 +84,7 @@ internal static class LockCall
         writer.Write((byte)state);
         writer.Write(granted?.Index.Value ?? 0);
         writer.Write(granted is { HasWaiters: true } ? (byte)1 : (byte)0);
-        writer.Write(granted?.Overtaken ?? 0);
+        writer.Write(0UL);
         return body;
     }
 }

@@ -35,6 +35,36 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
         Hello? caller,
         byte hops,
         CancellationToken cancellation
+    ) =>
+        group.WriteLock?.Expand(command) is { } expanding
+            ? CommitByReferenceAsync(group, expanding, options, caller, hops, cancellation)
+            : ScheduleAsync(group, command, options, caller, hops, cancellation);
+
+    private async ValueTask<WriteResult> CommitByReferenceAsync(
+        GroupActor group,
+        ValueTask<ExpandedCommit> expanding,
+        WriteOptions options,
+        Hello? caller,
+        byte hops,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        Instant deadline = group.Now + (options.Timeout > TimeSpan.Zero ? options.Timeout : group.DefaultTimeout);
+        ExpandedCommit commit = await expanding;
+        options = options with { Timeout = new TimeSpan(Math.Max(1, (deadline - group.Now).Ticks)) };
+        WriteResult result = await ScheduleAsync(group, commit.Command, options, caller, hops, cancellation);
+        commit.Settle?.Invoke(result.Answer);
+        return result;
+    }
+
+    private ValueTask<WriteResult> ScheduleAsync(
+        GroupActor group,
+        ReadOnlyMemory<byte> command,
+        in WriteOptions options,
+        Hello? caller,
+        byte hops,
+        CancellationToken cancellation
     )
     {
         command = group.Admit(command);

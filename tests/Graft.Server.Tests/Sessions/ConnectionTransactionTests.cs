@@ -117,7 +117,7 @@ public sealed class ConnectionTransactionTests : IAsyncLifetime
     [Fact]
     public async Task A_conflict_ends_the_transaction_and_a_violated_key_leaves_it_open()
     {
-        await RunAsync(_one, "BEGIN; SELECT count(*) FROM t; INSERT INTO t(a) VALUES (1)");
+        await RunAsync(_one, "BEGIN CONCURRENT; SELECT count(*) FROM t; INSERT INTO t(a) VALUES (1)");
         await RunAsync(_other, "INSERT INTO t(id) VALUES (50)");
         Assert.StartsWith("SQLITE 517: database is locked: ", await RunAsync(_one, "COMMIT"), StringComparison.Ordinal);
         Assert.True(_one.IsAutocommit);

@@ -1,6 +1,7 @@
 #pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
 using Graft.Client;
 using Graft.Tests;
+using static Graft.Sqlite.Tests.LockCluster;
 
 namespace Graft.Sqlite.Tests;
 
@@ -9,13 +10,6 @@ namespace Graft.Sqlite.Tests;
 [Trait("Tier", "All")]
 public sealed class WriteLockTests
 {
-    private const string Read = "SELECT n FROM t WHERE id = 1";
-    private const string Add = "UPDATE t SET n = n + 1 WHERE id = 1";
-
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Flush = TimeSpan.FromMilliseconds(20);
-    private static readonly SqlTransactionOptions Locking = new() { TakesWriteLock = true };
-
     [Theory]
     [InlineData("a")]
     [InlineData("b")]
@@ -40,7 +34,7 @@ public sealed class WriteLockTests
         );
 
     [Fact]
-    public void Independent_transactions_share_round_trips_and_their_checks_leave_no_trace() =>
+    public void Independent_transactions_share_round_trips_and_their_rollbacks_leave_no_trace() =>
         Play(
             static async (world, at) =>
             {
@@ -81,7 +75,7 @@ public sealed class WriteLockTests
                 await first.RollbackAsync();
 
                 SqlTransaction second = await waiting;
-                Assert.False(writing.IsCompleted);
+                Assert.Equal(write == "VACUUM", writing.IsCompleted);
                 string row = await RunAsync(second, "INSERT INTO item(body) VALUES (random()) RETURNING *");
                 Assert.Equal(expected, await RunAsync(second, sql));
                 await second.CommitAsync();
@@ -237,7 +231,7 @@ public sealed class WriteLockTests
         Play(
             static async (_, at) =>
             {
-                SqlTransaction stalled = await BeginRemoteAsync(at("a"), Limit / 5);
+                SqlTransaction stalled = await BeginRemoteAsync(at("a"), Limit / 10);
                 await RunAsync(stalled, Add);
                 SqlTransaction next = await at("b").BeginAsync(Locking);
 
@@ -252,7 +246,7 @@ public sealed class WriteLockTests
     [Theory]
     [InlineData("a")]
     [InlineData("b")]
-    public void Later_holders_on_all_nodes_leave_a_stalled_holder_its_rowids(string node) =>
+    public void A_stalled_holder_whose_rowids_were_overtaken_has_a_conflict(string node) =>
         Play(
             async (_, at) =>
             {
@@ -264,8 +258,8 @@ public sealed class WriteLockTests
                     await IncrementAsync(await at("cba".Substring(i % 3, 1)).BeginAsync(Locking));
                 }
 
-                await stalled.CommitAsync();
-                Assert.Equal("11", await QueryAsync(at("a"), "SELECT count(*) FROM item WHERE id < 1100"));
+                await Assert.ThrowsAsync<TransactionConflictException>(async () => await stalled.CommitAsync());
+                Assert.Equal("9|9", await QueryAsync(at("a"), "SELECT count(*), max(id) FROM item"));
             }
         );
 
@@ -392,24 +386,6 @@ public sealed class WriteLockTests
         );
 
     [Fact]
-    public void A_waiter_leaves_the_previous_leaders_holder_its_rowids() =>
-        Play(
-            static async (world, at) =>
-            {
-                SqlTransaction holder = await at("a").BeginAsync(Locking);
-                await RunAsync(holder, "INSERT INTO item(body) VALUES (1) RETURNING id");
-                Task<SqlTransaction> waiting = at("b").BeginAsync(Locking).AsTask();
-                await world.World.DelayAsync(Flush);
-
-                await at("a").Group.TransferLeadershipAsync();
-                await IncrementAsync(await waiting);
-                await holder.CommitAsync();
-
-                Assert.Equal("2", await QueryAsync(at("a"), "SELECT count(*) FROM item"));
-            }
-        );
-
-    [Fact]
     public void A_follower_that_vanishes_costs_the_limit_only_once() =>
         Play(
             static async (world, at) =>
@@ -505,73 +481,4 @@ public sealed class WriteLockTests
                 Assert.Equal(world.Nodes["a"].Id, StatusOf(at("a")).HolderNode);
             }
         );
-
-    private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
-        ClusterTests.Play(
-            async (world, at) =>
-            {
-                world.FlushTime = static _ => Flush;
-                world.Configure = static (_, options) =>
-                    (options.CommandBytesMax, options.SegmentBytes, options.LogCacheBytes) = (
-                        600 << 10,
-                        8 << 20,
-                        8 << 20
-                    );
-                await world.StartThreeAsync();
-                Dictionary<string, SqliteDatabase> nodes = world.Nodes.Keys.ToDictionary(static name => name, at);
-                await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, Limit);
-                await WriteAsync(
-                    at("a"),
-                    "CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0); "
-                        + "CREATE TABLE item(id INTEGER PRIMARY KEY AUTOINCREMENT, body)"
-                );
-                await story(world, name => nodes[name]);
-            }
-        );
-
-    private static WriteLockStatus StatusOf(SqliteDatabase node) => node.Machine.Transactions.WriteLock!.Status;
-
-    private static async Task AllAsync(int count, Func<int, Task> start)
-    {
-        foreach (Task task in Enumerable.Range(0, count).Select(start).ToArray())
-        {
-            await task;
-        }
-    }
-
-    private static ValueTask<SqlTransaction> BeginRemoteAsync(SqliteDatabase node, TimeSpan timeout) =>
-        SqlTransaction.BeginAsync(
-            (query, level, cancellation) => node.Group.QueryAsync(query, level, timeout, cancellation),
-            (command, cancellation) => node.Group.WriteAsync(command, default, cancellation),
-            Locking with
-            {
-                IsDeferred = true,
-            }
-        );
-
-    private static async Task IncrementAsync(SqlTransaction transaction)
-    {
-        await RunAsync(transaction, $"UPDATE t SET n = {await RunAsync(transaction, Read)} + 1 WHERE id = 1");
-        await RunAsync(transaction, "INSERT INTO item(body) VALUES (1)");
-        await transaction.CommitAsync();
-    }
-
-    private static async Task AssertConflictAsync(SqlTransaction transaction, string cause)
-    {
-        Exception conflict = await Assert.ThrowsAsync<TransactionConflictException>(() => IncrementAsync(transaction));
-        Assert.Contains(cause, conflict.Message, StringComparison.Ordinal);
-    }
-
-    private static async Task<string> RunAsync(SqlTransaction transaction, string sql)
-    {
-        SqlAnswer answer = await transaction.ExecuteAsync(TestDatabase.Request(sql));
-        Assert.Null(answer.FirstFailure);
-        return TestDatabase.Text(answer);
-    }
-
-    private static async Task WriteAsync(SqliteDatabase node, string sql) =>
-        Assert.Null((await node.ExecuteAsync(TestDatabase.Request(sql))).Answer.FirstFailure);
-
-    private static async Task<string> QueryAsync(SqliteDatabase node, string sql) =>
-        TestDatabase.Text((await node.QueryAsync(new SqlQuery([new SqlStatement(sql)]))).Answer);
 }

@@ -94,7 +94,8 @@ internal sealed class OpenTransactions
         var observed = new ObservedTransaction { Locks = UsesLock && random.Chance(700) };
         var options = new SqlTransactionOptions
         {
-            TakesWriteLock = observed.Locks,
+            TakesWriteLock = observed.Locks && random.Chance(700),
+            LocksAtFirstWrite = observed.Locks,
             IsDeferred = observed.Locks && random.Chance(700),
             IdleMax = random.Chance(100) ? TimeSpan.FromMilliseconds(random.Next(1, 1000)) : TimeSpan.FromSeconds(30),
         };

@@ -1,0 +1,152 @@
+#pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
+using static Graft.Sqlite.Tests.LockCluster;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>What the holder of the write lock and its neighbors observe.</summary>
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+[Trait("Tier", "All")]
+public sealed class HolderTests
+{
+    private const string Insert = "INSERT INTO item(body) VALUES (1) RETURNING id";
+
+    private static readonly SqlTransactionOptions Deferred = new() { LocksAtFirstWrite = true };
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_first_write_that_times_out_has_no_effect_and_can_be_repeated(string node) =>
+        Play(
+            async (_, at) =>
+            {
+                SqlTransaction deferred = await at(node).BeginAsync(Deferred with { LockTimeout = Limit / 5 });
+                await RunAsync(deferred, Read);
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+
+                TransactionRefusedException busy = await Assert.ThrowsAsync<TransactionRefusedException>(() =>
+                    RunAsync(deferred, Add)
+                );
+
+                Assert.Equal((ResultCode.Busy, "0"), (busy.Failure.Code, await RunAsync(deferred, Read)));
+                await RunAsync(holder, Insert);
+                await holder.CommitAsync();
+                await IncrementAsync(deferred);
+                Assert.Equal("1", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Theory]
+    [InlineData("a", true)]
+    [InlineData("a", false)]
+    [InlineData("b", true)]
+    [InlineData("b", false)]
+    public void Reads_on_any_node_see_the_writes_before_the_grant(string node, bool usesLease) =>
+        Play(
+            async (_, at) =>
+            {
+                ReadConsistency level = usesLease ? ReadConsistency.Lease : ReadConsistency.Linearizable;
+
+                await AllAsync(12, async _ =>
+                {
+                    SqlTransaction holder = await at("a").BeginAsync(Locking);
+                    SqlRead read = await at(node).QueryAsync(new SqlQuery([new SqlStatement(Read)]), level);
+                    await RunAsync(holder, $"UPDATE t SET n = {TestDatabase.Text(read.Answer)} + 1");
+                    await holder.CommitAsync();
+                });
+
+                Assert.Equal(("12", 0L), (await QueryAsync(at("a"), Read), StatusOf(at("a")).Yields));
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void Ten_frozen_holders_cost_less_than_three_limits_and_a_commit_restores_the_limit(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                TimeSpan began = world.World.Time.Elapsed;
+                Task frozen = AllAsync(10, async _ => await RunAsync(await at(node).BeginAsync(Locking), Add));
+                await world.World.DelayAsync(5 * Flush);
+
+                SqlTransaction healthy = await at("a").BeginAsync(Locking);
+
+                Assert.InRange(world.World.Time.Elapsed - began, Limit, 3 * Limit);
+                Task slow = AllAsync(2, async _ =>
+                {
+                    SqlTransaction holder = await at("a").BeginAsync(Locking);
+                    await world.World.DelayAsync(Limit - Flush);
+                    await IncrementAsync(holder);
+                });
+                await world.World.DelayAsync(Flush);
+                await IncrementAsync(healthy);
+                await slow;
+                await frozen;
+                Assert.Equal(10, StatusOf(at("a")).Yields);
+            }
+        );
+
+    [Fact]
+    public void Commands_that_bypass_the_lock_neither_wait_for_the_holder_nor_abort_it() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                Task writing = WriteAsync(at("a"), Insert);
+
+                for (int i = 1; i <= 5; i++)
+                {
+                    Assert.Equal($"{i}", await RunAsync(holder, Insert));
+                    await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, i * Limit);
+                    Assert.Equal("0", await QueryAsync(at("b"), "SELECT count(*) FROM item"));
+                }
+
+                await holder.CommitAsync();
+                await writing;
+                Assert.Equal("6|6", await QueryAsync(at("b"), "SELECT count(*), max(id) FROM item"));
+            }
+        );
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_holder_and_an_optimistic_transaction_avoid_each_others_rowids(bool isHolderFirst) =>
+        Play(
+            async (_, at) =>
+            {
+                SqlTransaction optimistic = await at("a").BeginAsync();
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+
+                Assert.Equal("1", await RunAsync(isHolderFirst ? holder : optimistic, Insert));
+                Assert.Equal("2", await RunAsync(isHolderFirst ? optimistic : holder, Insert));
+
+                await holder.CommitAsync();
+                await optimistic.CommitAsync();
+            }
+        );
+
+    [Fact]
+    public void A_holder_has_only_its_own_permissions_and_leaves_none_behind() =>
+        Play(
+            static async (_, at) =>
+            {
+                AccountRights rights = AccountRights
+                    .None.Change("read:t", isGranted: true)!
+                    .Change("write:t", isGranted: true)!;
+                await at("a").Group.WriteAsync(SqlWire.Encode(new AccountChange.Put(0, "ada", rights, null)));
+                SqlTransactionOptions restricted = Locking with { User = "ada" };
+                await WriteAsync(at("a"), Insert);
+
+                SqlTransaction holder = await at("a").BeginAsync(restricted);
+                SqlAnswer denied = await holder.ExecuteAsync(TestDatabase.Request(Insert));
+                await holder.RollbackAsync();
+                await WriteAsync(at("a"), Insert);
+                holder = await at("a").BeginAsync(restricted);
+                await RunAsync(holder, Add);
+                await holder.CommitAsync();
+
+                Assert.Contains("lacks the permission", denied.FirstFailure?.Message, StringComparison.Ordinal);
+                Assert.Equal("1", await QueryAsync(at("b"), Read));
+            }
+        );
+}
