@@ -4,7 +4,7 @@ using SQLitePCL;
 
 namespace Graft.Data.Tests;
 
-/// <summary>Interleaved connections get the results, rowids, errors and waits of connections to a SQLite file.</summary>
+/// <summary>Interleaved connections get the results, rowids, errors and waits of a SQLite file.</summary>
 [Trait("Tier", "All")]
 public sealed class InterleavedDifferentialTests : IDisposable
 {

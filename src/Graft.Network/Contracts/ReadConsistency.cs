@@ -49,7 +49,7 @@ public readonly record struct ReadConsistency
     internal bool PrefersLeader { get; init; }
 
     /// <summary>
-    /// Whether the read only confirms the leader for a transaction that then takes the write lock. Not sent to the node.
+    /// Whether the read only confirms the leader for a transaction that takes the write lock. Not sent to the node.
     /// </summary>
     internal bool PrecedesLock { get; init; }
 

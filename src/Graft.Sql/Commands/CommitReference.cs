@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>A write that names a transaction, whose node replaces the write with the commit command.</summary>
 /// <remarks>
-/// A reference is a <see cref="SqlCommandKind.Transaction"/> with flags that no rule set accepts. Every release therefore
+/// A reference is a <see cref="SqlCommandKind.Transaction"/> with flags that no rule set accepts. So every release
 /// authorizes it like a commit. If no node expands it, the session table returns the result of an earlier attempt, or
 /// else records a rejection, after which no other attempt can commit.
 /// </remarks>

@@ -28,7 +28,7 @@ internal sealed class ConnectionTransaction(ISqlBackend backend, ConnectionMemor
     /// <summary>The open or held transaction, if any.</summary>
     internal NodeTransaction? Current { get; private set; }
 
-    /// <summary>Begins a transaction. An immediate one waits for the write lock, and the others send nothing yet.</summary>
+    /// <summary>Begins a transaction. An immediate one waits for the write lock; others send nothing.</summary>
     /// <returns>The error, or null on success.</returns>
     internal async ValueTask<SqlFailure?> BeginAsync(TransactionMode mode, CancellationToken cancellation)
     {

@@ -14,7 +14,7 @@ internal sealed partial class OverlayExecutor
     /// <param name="transaction">The transaction.</param>
     /// <param name="earlier">The calls to replay, if this is the transaction's first step here.</param>
     /// <param name="step">The step. Its result may depend on uncommitted executions.</param>
-    /// <returns>Null if the transaction is no longer open here, for any reason. It must then continue on a fork.</returns>
+    /// <returns>Null if the transaction is no longer open here, and must continue on a fork.</returns>
     internal T? TryRun<T>(
         HostedTransaction transaction,
         IReadOnlyList<TransactionCall> earlier,

@@ -138,6 +138,6 @@ public sealed record SqliteOptions
     /// </summary>
     internal bool Inline { get; init; }
 
-    /// <summary>Whether statement statistics are recorded even in a simulation, so that a test can count work.</summary>
+    /// <summary>Whether statement statistics are recorded even in a simulation, for tests that count work.</summary>
     internal bool CountsStatements { get; init; }
 }

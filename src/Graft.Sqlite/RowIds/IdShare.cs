@@ -39,7 +39,7 @@ internal sealed class IdShare : IRowIds
             ? _all.Next(this, table, highest)
             : Math.Max(highest + 1, _repeated.GetValueOrDefault(table)?.Take(table) ?? 0);
 
-    /// <summary>Records the rows that a call has inserted, so that optimistic transactions avoid their rowids.</summary>
+    /// <summary>Records a call's inserted rows, so that optimistic transactions avoid their rowids.</summary>
     internal void Record(IReadOnlyList<IdRun> inserted)
     {
         if (IsHolder && inserted.Count > 0)

@@ -68,7 +68,7 @@ internal sealed class OpenTransaction(
     /// <summary>Whether the transaction writes without the write lock.</summary>
     internal bool IsOptimistic => writeLock is null;
 
-    /// <summary>Runs the calls. Created by <see cref="Track"/>, before other threads can find the transaction.</summary>
+    /// <summary>Runs the calls. Created by <see cref="Track"/>, before other threads can use it.</summary>
     internal TransactionRunner Runner => field ??= new TransactionRunner(manager, this, writeLock);
 
     /// <summary>Whether the client should commit with a <see cref="CommitReference"/>.</summary>

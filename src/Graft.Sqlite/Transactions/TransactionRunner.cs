@@ -81,7 +81,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
 
     /// <summary>Runs a call.</summary>
     /// <exception cref="TransactionRefusedException">
-    /// The call failed. Only after <see cref="TransactionRefusedException.IsLockTimeout"/> can the transaction continue.
+    /// Only after <see cref="TransactionRefusedException.IsLockTimeout"/> can the transaction continue.
     /// </exception>
     internal async ValueTask<TransactionStep> CallAsync(
         byte[] call,

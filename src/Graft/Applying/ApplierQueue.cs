@@ -111,7 +111,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         deadlines?.Set(this, Instant.Earlier(read.Deadline, deadlines.Now + PendingRead.SweepInterval));
     }
 
-    /// <summary>Enforces the deadline of a read that bypasses the queue. Returns false if the queue has stopped.</summary>
+    /// <summary>Enforces the deadline of a read that bypasses the queue. Returns false after a stop.</summary>
     internal bool TryBeginAtOnce(PendingRead read)
     {
         lock (_gate)

@@ -188,7 +188,7 @@ internal sealed class GroupReads
         _confirming.Add(id, read);
         ReadLevel level = read.Consistency.Kind == ReadConsistencyKind.Lease ? ReadLevel.Lease : ReadLevel.Linearizable;
         bool takesLock = read.Consistency.PrecedesLock || _applier.UseOf(read) == QueryUse.TakesLock;
-        _core.Read(id, level, left, ignoresFloor: takesLock, now);
+        _core.RequestRead(id, level, left, ignoresFloor: takesLock, now);
     }
 
     /// <summary>Handles the core's result for a read that needed confirmation.</summary>

@@ -11,6 +11,7 @@ internal sealed class ExecutorRunner
     /// <summary>The largest <see cref="HeldBytesLimit"/>.</summary>
     internal const long HeldBytesMax = 64 << 20;
 
+    private const long SmallBytesMax = 8 << 20;
     private const int PartsReadAhead = 4;
 
     private readonly ICommandExecutor _executor;
@@ -57,14 +58,14 @@ internal sealed class ExecutorRunner
     /// <summary>Whether the runner is working, and will report when it pauses.</summary>
     internal bool IsBusy => _isBusy;
 
-    /// <summary>Whether the runner has finished all of its jobs, and accepts more.</summary>
-    internal bool IsIdle
+    /// <summary>Whether the runner has finished all jobs, accepts more, and holds only small effects.</summary>
+    internal bool IsCaughtUp
     {
         get
         {
             lock (_gate)
             {
-                return !_isBusy && !_isEnded && _jobs.Count == 0;
+                return !_isBusy && !_isEnded && _jobs.Count == 0 && _heldBytes <= SmallBytesMax;
             }
         }
     }

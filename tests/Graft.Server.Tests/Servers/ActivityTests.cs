@@ -153,6 +153,21 @@ public sealed class ActivityTests
     }
 
     [Fact]
+    public async Task A_setting_does_not_wait_for_the_endless_statement_of_a_holder()
+    {
+        await using SqliteServer server = await StartAsync();
+        await WriteAsync(server);
+        Task<string> endless = server.Client.PostAsync("/db/execute?timeout=1h&lock&tx=begin", Body);
+        SqlActivity running = await FindAsync(server);
+
+        Parse(await server.Client.PostAsync("/api/v1/settings", """{"write_lock":"10m"}"""));
+
+        Assert.Equal("holding lock", (await FindAsync(server)).State);
+        Assert.True(server.Server.Database.Machine.Transactions.Activity.Cancel(running.Id));
+        Assert.Contains("canceled", await endless, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_time_limit_includes_the_pauses_of_a_holder()
     {
         await using SqliteServer server = await StartAsync();
