@@ -252,9 +252,13 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
 
     [Theory]
     [Trait("Tier", "All")]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Streams_that_wait_for_the_write_lock_leave_the_socket_to_the_holder(bool usesFollower)
+    [InlineData(false, "IMMEDIATE")]
+    [InlineData(true, "IMMEDIATE")]
+    [InlineData(false, "DEFERRED")]
+    public async Task Streams_that_wait_for_the_write_lock_leave_the_socket_to_the_holder(
+        bool usesFollower,
+        string mode
+    )
     {
         const int Streams = 200;
         await using SqliteServer leader = await StartLockingAsync(isAlone: !usesFollower);
@@ -265,13 +269,13 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         await SendAsync(socket, Hello);
         await ReceiveAsync(socket);
 
-        // Each stream has two requests outstanding while it waits. A request's ID is 10 * stream + step.
+        // Each stream has requests outstanding while it waits. A request's ID is 10 * stream + step.
         for (int stream = 1; stream <= Streams; stream++)
         {
             await SendAsync(socket, Request(10 * stream, $$"""{"type":"open_stream","stream_id":{{stream}}}"""));
-            await SendSqlAsync((10 * stream) + 1, "BEGIN IMMEDIATE");
+            await SendSqlAsync((10 * stream) + 1, $"BEGIN {mode}");
             await SendSqlAsync((10 * stream) + 2, "SELECT count(*) FROM t");
-            await SendSqlAsync((10 * stream) + 3, "SELECT n FROM t");
+            await SendSqlAsync((10 * stream) + 3, "UPDATE t SET n = n RETURNING n");
         }
 
         for (int left = 6 * Streams; left > 0; left--)
