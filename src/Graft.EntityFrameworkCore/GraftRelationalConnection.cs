@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using Graft.Data;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -21,6 +22,24 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() => (_source = FindSource())();
 
+    /// <inheritdoc/>
+    protected override DbTransaction ConnectionBeginTransaction(IsolationLevel isolationLevel)
+    {
+        using var timeout = new LockTimeout(DbConnection as GraftConnection, CommandTimeout);
+        return base.ConnectionBeginTransaction(isolationLevel);
+    }
+
+    /// <inheritdoc/>
+    protected override async ValueTask<DbTransaction> ConnectionBeginTransactionAsync(
+        IsolationLevel isolationLevel,
+        CancellationToken cancellationToken = default
+    )
+    {
+        CallerContext.Leave();
+        using var timeout = new LockTimeout(DbConnection as GraftConnection, CommandTimeout);
+        return await base.ConnectionBeginTransactionAsync(isolationLevel, cancellationToken);
+    }
+
     // An explicitly set connection string takes precedence. If there is no source at all, an interceptor may still set
     // a connection string before the connection opens.
     private Func<DbConnection> FindSource()
@@ -33,5 +52,23 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
                     .ContextOptions.FindExtension<CoreOptionsExtension>()
                     ?.ApplicationServiceProvider?.GetService<GraftDataSource>();
         return source is null ? () => new GraftConnection(connectionString) : source.CreateConnection;
+    }
+
+    // Applies the context's command timeout while a transaction waits for the write lock.
+    private readonly struct LockTimeout : IDisposable
+    {
+        private readonly GraftConnection? _connection;
+        private readonly int _usual;
+
+        internal LockTimeout(GraftConnection? connection, int? seconds)
+        {
+            if (connection is not null && seconds is { } timeout)
+            {
+                (_connection, _usual) = (connection, connection.DefaultTimeout);
+                connection.DefaultTimeout = timeout;
+            }
+        }
+
+        public void Dispose() => _connection?.DefaultTimeout = _usual;
     }
 }

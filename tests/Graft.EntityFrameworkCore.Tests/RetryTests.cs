@@ -32,7 +32,7 @@ public sealed class RetryTests(SharedServer server)
         async Task<int> IncrementAsync()
         {
             await using Shop own = server.OpenShop();
-            ((GraftConnection)own.Database.GetDbConnection()).DefaultTimeout = (int)limit.TotalSeconds;
+            own.Database.SetCommandTimeout(limit);
             await using IDbContextTransaction transaction = await own.Database.BeginTransactionAsync(Cancellation);
             Customer ann = await own.Customers.SingleAsync(Cancellation);
             ann.Version++;

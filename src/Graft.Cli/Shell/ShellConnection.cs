@@ -31,12 +31,13 @@ internal sealed class ShellConnection : IAsyncDisposable
 
     // Whether the last transaction of a script began with writes, as a migration does.
     private bool _hasBufferedWrites;
+    private bool _isBeginning;
 
     internal ShellConnection(Invocation run, Connection connection, ShellSettings settings)
     {
         (_connection, _settings, _backend) = (connection, settings, new ClientBackend(run, connection.Client));
         _sql = new SqlConnection(_backend, new ConnectionMemory());
-        _backend.RunsScript = () => _sql.IsHeld || (_hasBufferedWrites && _sql.IsInTransaction);
+        _backend.RunsScript = () => _sql.IsHeld || (_hasBufferedWrites && (_isBeginning || _sql.IsInTransaction));
     }
 
     /// <summary>Whether a <c>BEGIN</c> has not yet been committed or rolled back.</summary>
@@ -102,15 +103,15 @@ internal sealed class ShellConnection : IAsyncDisposable
             }
         }
 
-        int at = 0;
         try
         {
-            while (at < all.Length)
+            for (int at = 0; at < all.Length; )
             {
                 ConnectionStatement[] next = [.. all.Skip(at).Take(_sql.IsInTransaction ? CallStatementsMax : 1)];
                 next = next[..SqlConnection.CountJoined(next, 0)];
+                _isBeginning = at == 0;
                 SqlResponse response = await ExecuteAsync(next, ExecutionOptions.Atomic, cancellation);
-                if (response.Failure is not null && at == 0)
+                if (response.Failure is not null && _isBeginning)
                 {
                     await AbortFailedBeginAsync();
                 }
@@ -125,8 +126,12 @@ internal sealed class ShellConnection : IAsyncDisposable
         catch
         {
             // The transaction must not be committed without the remaining statements.
-            await (at == 0 && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync());
+            await (_isBeginning && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync());
             throw;
+        }
+        finally
+        {
+            _isBeginning = false;
         }
 
         // If the wait for the write lock has failed, the transaction's statements must not be committed one by one.

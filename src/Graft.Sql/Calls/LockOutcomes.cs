@@ -14,7 +14,8 @@ internal static class LockOutcomes
                 + "while it was idle for the cluster's write-lock setting. Shorten the pause, or raise the setting",
             LockOutcome.Lost => "The transaction lost the write lock because the leader changed or was unreachable",
             LockOutcome.Held => "A transaction loses the write lock if the leader changes, or if it is idle "
-                + "for the cluster's write-lock setting while other writers wait",
+                + "for the cluster's write-lock setting while other writers wait. In that case, shorten the pause, "
+                + "or raise the setting",
             _ => null,
         };
         return cause is not null && failure.Code == ResultCode.BusySnapshot

@@ -58,11 +58,11 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     internal void Begin(ForkedSession forked) =>
         (_forked, _executor) = (forked, writeLock?.Request?.Executor as OverlayExecutor);
 
-    /// <summary>Raises the time limit. Has no effect after the first call.</summary>
+    /// <summary>Sets the time limit, unless it is zero. Has no effect after the first call.</summary>
     internal void AllowTime(TimeSpan limit)
     {
         if (
-            limit > Head.TimeLimit
+            limit > TimeSpan.Zero
             && _calls.Count == 0
             && !_forked!.IsActive
             && Head.StepBudget >= SqlRequest.StepBudgetMax

@@ -66,10 +66,17 @@ async function checkTransactions (db) {
   await first.execute({ sql: 'UPDATE old SET name = ? WHERE id = 1', args: [`${name}!`] })
   assert.equal((await first.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one!')
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'one')
+  await first.rollback()
 
-  // A deferred transaction that reads first takes no lock. The data that it read has changed, so its commit fails.
+  // A deferred transaction takes the lock at its first write, which fails if the data that it read has changed.
+  const stale = await db.transaction('deferred')
+  await stale.execute('SELECT name FROM old WHERE id = 1')
   await db.execute('UPDATE old SET name = \'eins\' WHERE id = 1')
-  await assert.rejects(first.commit(), { code: 'SQLITE_BUSY' })
+  await assert.rejects(async () => {
+    await stale.execute('UPDATE old SET name = \'stale\' WHERE id = 1')
+    await stale.commit()
+  }, { code: 'SQLITE_BUSY' })
+  stale.close()
   assert.equal((await db.execute('SELECT name FROM old WHERE id = 1')).rows[0].name, 'eins')
 
   const undone = await db.transaction('write')

@@ -386,6 +386,24 @@ public sealed class WriteLockTests
         );
 
     [Fact]
+    public void The_previous_leaders_holder_has_a_conflict_if_a_waiter_takes_its_rowid() =>
+        Play(
+            static async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                await RunAsync(holder, "REPLACE INTO item(body) VALUES (2)");
+                Task<SqlTransaction> waiting = at("b").BeginAsync(Locking).AsTask();
+                await world.World.DelayAsync(Flush);
+
+                await at("a").Group.TransferLeadershipAsync();
+                await IncrementAsync(await waiting);
+
+                await Assert.ThrowsAsync<TransactionConflictException>(async () => await holder.CommitAsync());
+                Assert.Equal("1|1", await QueryAsync(at("a"), "SELECT * FROM item"));
+            }
+        );
+
+    [Fact]
     public void A_follower_that_vanishes_costs_the_limit_only_once() =>
         Play(
             static async (world, at) =>
