@@ -126,7 +126,9 @@ internal sealed class ShellConnection : IAsyncDisposable
         catch
         {
             // The transaction must not be committed without the remaining statements.
-            await (_isBeginning && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync());
+            await (
+                _isBeginning && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync()
+            );
             throw;
         }
         finally

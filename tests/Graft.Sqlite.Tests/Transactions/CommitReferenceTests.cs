@@ -59,27 +59,37 @@ public sealed class CommitReferenceTests
 
     [Fact]
     public void The_rejection_of_release_0_4_0_is_recognized() =>
-        Assert.True(CommitReference.IsUnknown(new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, "Expected the flags of a transaction, found 0x80.")));
+        Assert.True(
+            CommitReference.IsUnknown(
+                new SqlFailure(
+                    SqlFailure.OfRequest,
+                    ResultCode.Error,
+                    "Expected the flags of a transaction, found 0x80."
+                )
+            )
+        );
 
     [Fact]
     public void A_command_that_is_too_large_for_a_reference_is_fetched() =>
-        Play(static async (_, at) =>
-        {
-            SqlTransaction transaction = await BeginAsync(at("a"), async command =>
+        Play(
+            static async (_, at) =>
             {
-                if (at("a").Machine.Remote.Expand(command) is { } expanding)
+                SqlTransaction transaction = await BeginAsync(at("a"), async command =>
                 {
-                    await expanding;
-                    throw new RejectedException(RejectReason.TooLarge, "The command is too large.");
-                }
+                    if (at("a").Machine.Remote.Expand(command) is { } expanding)
+                    {
+                        await expanding;
+                        throw new RejectedException(RejectReason.TooLarge, "The command is too large.");
+                    }
 
-                return await at("a").Group.WriteAsync(command);
-            });
+                    return await at("a").Group.WriteAsync(command);
+                });
 
-            await IncrementAsync(transaction);
+                await IncrementAsync(transaction);
 
-            Assert.Equal("1", await QueryAsync(at("b"), Read));
-        });
+                Assert.Equal("1", await QueryAsync(at("b"), Read));
+            }
+        );
 
     [Fact]
     public void Another_account_cannot_commit_the_transaction() =>

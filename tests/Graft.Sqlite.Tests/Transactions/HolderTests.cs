@@ -127,15 +127,17 @@ public sealed class HolderTests
 
     [Fact]
     public void The_first_statement_can_ask_for_more_time() =>
-        Play(static async (_, at) =>
-        {
-            await at("a").SetClusterSettingAsync(ClusterSetting.WriteTimeLimit, Limit);
-            SqlTransaction holder = await BeginRemoteAsync(at("a"), Limit);
+        Play(
+            static async (_, at) =>
+            {
+                await at("a").SetClusterSettingAsync(ClusterSetting.WriteTimeLimit, Limit);
+                SqlTransaction holder = await BeginRemoteAsync(at("a"), Limit);
 
-            await holder.ExecuteAsync(TestDatabase.Request(Add) with { TimeLimit = 3 * Limit });
+                await holder.ExecuteAsync(TestDatabase.Request(Add) with { TimeLimit = 3 * Limit });
 
-            Assert.Equal(3 * Limit, at("a").Machine.Transactions.Find(holder.Id)!.Runner.TimeLimit);
-        });
+                Assert.Equal(3 * Limit, at("a").Machine.Transactions.Find(holder.Id)!.Runner.TimeLimit);
+            }
+        );
 
     [Fact]
     public void A_holder_has_only_its_own_permissions_and_leaves_none_behind() =>
