@@ -131,7 +131,8 @@ public sealed class HolderTests
             static async (_, at) =>
             {
                 await at("a").SetClusterSettingAsync(ClusterSetting.WriteTimeLimit, Limit);
-                SqlTransaction holder = await BeginRemoteAsync(at("a"), Limit);
+                SqlTransactionOptions ofConnection = Locking with { StepBudget = SqlRequest.StepBudgetMax };
+                SqlTransaction holder = await at("a").BeginAsync(ofConnection);
 
                 await holder.ExecuteAsync(TestDatabase.Request(Add) with { TimeLimit = 3 * Limit });
 
