@@ -228,6 +228,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         var runner = new ProgramRunner(_options, pages, _files, _directories, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),
+            SyncEnded = (waited, hasFailed) => _meter?.RecordSync(waited, hasFailed),
         };
         var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger)
         {

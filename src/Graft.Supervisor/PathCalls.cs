@@ -4,6 +4,7 @@ namespace Graft.Supervisor;
 
 /// <summary>Handles the intercepted calls that refer to files by path.</summary>
 /// <param name="listener">The source of the calls.</param>
+/// <param name="held">Reserves descriptor numbers.</param>
 /// <param name="databases">Decides the calls on database files.</param>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="files">Is notified of the calls on other files.</param>
@@ -11,6 +12,7 @@ namespace Graft.Supervisor;
 /// <param name="tracker">Follows the changes to other files, if there are replicated directories.</param>
 internal sealed class PathCalls(
     CallListener listener,
+    HeldCalls held,
     IGuardedDatabases databases,
     RunRoots roots,
     OrdinaryFiles files,
@@ -58,21 +60,7 @@ internal sealed class PathCalls(
             // SQLite opens none of these files with O_TRUNC or O_EXCL, so the caller is copying a file into place.
             if ((open.Flags & Linux.Truncate) == 0 && !isExclusive)
             {
-                bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
-                if (isCandidate)
-                {
-                    files.OnCandidateOpen(call.Process, _path);
-                }
-
-                databases.Handle(
-                    database,
-                    new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)
-                );
-                if (isCandidate)
-                {
-                    tracker?.OnCandidateOpened(_path);
-                }
-
+                OpenWatched(call, open, database, role);
                 return;
             }
 
@@ -241,12 +229,36 @@ internal sealed class PathCalls(
                 files.OnLink(_path, file);
             }
 
+            tracker?.OnNewName(file.Identity, _path, _target);
             files.OnLink(_target, file);
             files.OnWrite(_target);
             tracker?.OnReplace(_target);
         }
 
         Pass(call, outcome);
+    }
+
+    private void OpenWatched(in Notification call, in OpenArguments open, int database, FileRole role)
+    {
+        if (held.TryReserveWatched(call, role))
+        {
+            return;
+        }
+
+        bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
+        if (isCandidate)
+        {
+            files.OnCandidateOpen(call.Process, _path);
+        }
+
+        databases.Handle(
+            database,
+            new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)
+        );
+        if (isCandidate)
+        {
+            tracker?.OnCandidateOpened(_path);
+        }
     }
 
     // A call whose target is unknown might refer to a database, so it must fail.

@@ -22,8 +22,8 @@ internal sealed class ProgramCalls
     private readonly ProcessCalls _processes;
     private readonly WriteTracker? _tracker;
 
-    // The thread and the database of the last call, if that call was an fsync of a WAL or journal.
-    private (int Thread, int Database) _sidecarFlush;
+    // The threads whose last call was the first fsync of a WAL or journal, with the database's path.
+    private readonly Dictionary<int, string> _sidecarFlushes = [];
 
     internal ProgramCalls(
         CallListener listener,
@@ -42,7 +42,7 @@ internal sealed class ProgramCalls
         _databases = databases;
         _refusals = refusals;
         _files = new OrdinaryFiles(roots, node, reportsOpens: tracker is null);
-        _paths = new PathCalls(listener, databases, roots, _files, refusals, tracker);
+        _paths = new PathCalls(listener, held, databases, roots, _files, refusals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
@@ -78,8 +78,7 @@ internal sealed class ProgramCalls
             return;
         }
 
-        (int Thread, int Database) sidecarFlush = _sidecarFlush;
-        _sidecarFlush = default;
+        _sidecarFlushes.Remove(call.Process, out string? sidecarOf);
         int first = unchecked((int)call.Argument0);
         int third = unchecked((int)call.Argument2);
         switch ((SystemCall)call.Number)
@@ -91,15 +90,16 @@ internal sealed class ProgramCalls
             or SystemCall.WriteVectorAt2:
                 Write(call, first);
                 break;
-            case SystemCall.Flush
-            or SystemCall.FlushData
-                when sidecarFlush.Thread == call.Process && IsDirectoryOf(call, sidecarFlush.Database):
+            case SystemCall.Flush or SystemCall.FlushData when sidecarOf is not null && IsDirectoryOf(call, sidecarOf):
                 // SQLite fsyncs the directory right after a new sidecar (unixSync in os_unix.c). That sidecar needn't
-                // survive a power loss either, and the fsync would add a disk flush to the commit.
+                // survive a power loss either, and the fsync would add a disk flush and a round to the commit.
                 _listener.Finish(call.Id, 0);
                 break;
             case SystemCall.Flush or SystemCall.FlushData:
                 Flush(call, first);
+                break;
+            case SystemCall.FlushRange or SystemCall.FlushMemory or SystemCall.FlushAll or SystemCall.FlushFileSystem:
+                Sync(call);
                 break;
             case SystemCall.FileTruncate:
                 Truncate(call, first);
@@ -225,32 +225,42 @@ internal sealed class ProgramCalls
 
     private void Flush(in Notification call, int descriptor)
     {
-        if (TryExamine(call, descriptor, out FileStatus file))
+        bool isVisible = TryExamine(call, descriptor, out FileStatus file);
+        if (
+            isVisible
+            && _databases.TryFind(file.Identity, out int database, out FileRole role)
+            && _databases.IsPromoted(database)
+        )
         {
-            bool isFound = _databases.TryFind(file.Identity, out int database, out FileRole role);
-            if (!isFound || !_databases.IsPromoted(database))
+            if (role is FileRole.Wal or FileRole.Journal && _held.TakeFirstSync(call.Process, descriptor))
             {
-                _files.OnFlush(call.Process, descriptor, file);
+                _sidecarFlushes[call.Process] = _databases.PathOf(database);
             }
 
-            if (isFound)
-            {
-                _sidecarFlush = role is FileRole.Wal or FileRole.Journal ? (call.Process, database) : default;
-                _databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Flush, role));
-                return;
-            }
+            _databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Flush, role));
+            return;
         }
 
-        _listener.Continue(call.Id);
+        if (isVisible && _tracker is null)
+        {
+            _files.OnFlush(call.Process, descriptor, file);
+        }
+
+        Sync(call);
     }
 
-    private bool IsDirectoryOf(in Notification call, int database) =>
+    private void Sync(in Notification call)
+    {
+        if (_tracker?.TryHoldSync(call) != true)
+        {
+            _listener.Continue(call.Id);
+        }
+    }
+
+    private static bool IsDirectoryOf(in Notification call, string database) =>
         ProcessFolder.TryExamine(call.Process, unchecked((int)call.Argument0), out FileStatus file)
         && file.Kind == FileKind.Directory
-        && file.Identity
-            == DatabasePath
-                .Examine(Encoding.UTF8.GetBytes(Path.GetDirectoryName(_databases.PathOf(database))!))
-                .Identity;
+        && file.Identity == DatabasePath.Examine(Encoding.UTF8.GetBytes(Path.GetDirectoryName(database)!)).Identity;
 
     private void Truncate(in Notification call, int descriptor)
     {

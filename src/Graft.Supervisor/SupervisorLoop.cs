@@ -45,7 +45,10 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _processes = new RunProcesses(Wake, options.TracksWrites);
         _listener = new CallListener(_processes.WaitForListener());
         _refusals = new CallRefusals(_listener, node, options.Protocol);
-        var held = new HeldCalls(_listener, _refusals.Report) { TracksWrites = options.TracksWrites };
+        var held = new HeldCalls(_listener, _processes.Injector, _refusals.Report)
+        {
+            TracksWrites = options.TracksWrites,
+        };
         _databases = new GuardedDatabases(
             new GuardOptions(
                 options.Databases,
@@ -62,7 +65,16 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             WatchedDescriptors.CountInRun
         );
         _tracker = options.TracksWrites
-            ? new WriteTracker(_listener, held, _databases, roots, _processes.Stops, node)
+            ? new WriteTracker(
+                _listener,
+                held,
+                _databases,
+                roots,
+                _processes.Stops,
+                _processes.Stepper,
+                node,
+                _refusals.Report
+            )
             : null;
         _calls = new ProgramCalls(_listener, held, _databases, roots, _processes, _refusals, node, _tracker);
         _commands = new ExecCommands(_processes, _databases, node, roots.HasDirectories);

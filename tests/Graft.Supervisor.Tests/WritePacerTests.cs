@@ -8,7 +8,7 @@ public sealed class WritePacerTests
     [InlineData(1 << 30, WritePacer.WindowMax)]
     public void The_window_follows_the_throughput(int bytesPerSecond, int window)
     {
-        var clock = new Clock();
+        var clock = new ManualClock();
         var pacer = new WritePacer(static () => 7, clock);
         var upload = new WrittenFile(default);
 
@@ -24,12 +24,5 @@ public sealed class WritePacerTests
         }
 
         Assert.InRange(pacer.Window, window - 100, window + 100);
-    }
-
-    private sealed class Clock : TimeProvider
-    {
-        internal long Now { get; set; }
-
-        public override long GetTimestamp() => Now;
     }
 }

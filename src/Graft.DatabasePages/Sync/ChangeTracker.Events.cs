@@ -11,6 +11,9 @@ internal sealed partial class ChangeTracker
 
     // The two halves of a rename aren't queued atomically (inotify(7)), so a second half can arrive in a later drain.
     private readonly Dictionary<uint, (TreePath Path, DirtyPath Changes)> _unpaired = [];
+
+    // The sequence number of each inode's last sync, until that is published.
+    private Dictionary<ulong, long> _synced = [];
     private TreePath? _remounted;
 
     // The sequence number that the next mark gets.
@@ -52,6 +55,43 @@ internal sealed partial class ChangeTracker
                     _deletions.Announce(path);
                     break;
             }
+        }
+    }
+
+    /// <inheritdoc cref="IFileHints.AddSynced"/>
+    internal void AddSynced(ulong inode)
+    {
+        lock (_gate)
+        {
+            // Only a pass can find the file's names, and any dirty path causes one.
+            Mark(_context.Roots[0]);
+            _synced[inode] = _sequence;
+        }
+    }
+
+    /// <summary>Counts a file's unpublished sync as a write to the path where the file was found.</summary>
+    internal Observation IncludeSync(Observation seen, ulong inode)
+    {
+        lock (_gate)
+        {
+            return seen with
+            {
+                Changes = seen.Changes.Merge(new DirtyPath { WrittenAt = _synced.GetValueOrDefault(inode) }),
+            };
+        }
+    }
+
+    private void MarkSynced(Func<HashSet<ulong>, IEnumerable<TreePath>> locate)
+    {
+        HashSet<ulong> inodes =
+        [
+            .. _synced.Where(each => each.Value > _taken.Sequence).Select(static each => each.Key),
+        ];
+        foreach (
+            TreePath path in inodes.Count > 0 ? locate(inodes).Concat(inodes.SelectMany(_watches.Links.NamesOf)) : []
+        )
+        {
+            Mark(path);
         }
     }
 

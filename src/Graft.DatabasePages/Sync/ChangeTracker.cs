@@ -157,13 +157,17 @@ internal sealed partial class ChangeTracker : IDisposable
     /// <summary>
     /// Returns the paths that may have changed since the previous call, and the numbers of the files that were linked.
     /// </summary>
-    internal ((TreePath Path, bool NeedsScan)[] Paths, HashSet<int> Linked) Take()
+    /// <param name="locate">Returns the paths at which the files with these inode numbers were last read.</param>
+    internal ((TreePath Path, bool NeedsScan)[] Paths, HashSet<int> Linked) Take(
+        Func<HashSet<ulong>, IEnumerable<TreePath>> locate
+    )
     {
         lock (_gate)
         {
             long nowNs = _context.NowNs;
             Drain();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
+            MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
             HashSet<int> linked = _linked;
             (_fresh, _linked, _taken, _changedSince) = ([], [], (_sequence, nowNs), null);
@@ -193,6 +197,7 @@ internal sealed partial class ChangeTracker : IDisposable
         lock (_gate)
         {
             PublishedAt = _taken.Sequence;
+            _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
             foreach (TreePath path in _dirty.Keys)
             {
                 if (!_fresh.Contains(path))

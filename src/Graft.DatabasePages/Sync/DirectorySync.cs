@@ -116,6 +116,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
     }
 
+    /// <inheritdoc/>
+    public void AddSynced(ulong inode) => _tracker.AddSynced(inode);
+
     /// <summary>Records the files of the tree's databases. Call this after they have been rebuilt.</summary>
     internal void IdentifyDatabases() => Array.ForEach(_tracker.Databases.Paths.ToArray(), _tracker.Databases.Identify);
 

@@ -50,7 +50,7 @@ internal sealed class DraftReader
             _order.TrimExcess();
         }
 
-        ((TreePath Path, bool NeedsScan)[] paths, HashSet<int> linked) = _tracker.Take();
+        ((TreePath Path, bool NeedsScan)[] paths, HashSet<int> linked) = _tracker.Take(Locate);
         Array.ForEach(paths, each => Schedule(each.Path, each.NeedsScan));
         _nextPass.ForEach(path => Schedule(path, isScanned: true));
         _nextPass.Clear();
@@ -102,6 +102,13 @@ internal sealed class DraftReader
 
         _pending[path] = isScanned || wasScanned;
     }
+
+    private IEnumerable<TreePath> Locate(HashSet<ulong> inodes) =>
+        Draft
+            .Top.Walk()
+            .Where(node => node.File is not null && inodes.Contains(node.Status.Inode))
+            .Select(static node => node.Path)
+            .Concat(inodes.Select(_inodes.Find).OfType<TreePath>().Select(Draft.Locate));
 
     // A pass that followed every rename might never end. After a rename, another pass is needed anyway.
     private void Reschedule(TreePath path)
@@ -155,6 +162,8 @@ internal sealed class DraftReader
                     + $"{TreePath.BytesMax} bytes."
             );
         }
+
+        seen = _tracker.IncludeSync(seen, status.Inode);
 
         // A file with several names needs its own watch before its metadata can prove anything.
         if (_tracker.WatchIfLinked(path, status) && _tracker.IsRecent(status = _context.Local.Stat(path)))

@@ -8,4 +8,7 @@ internal interface IFileHints
     /// <param name="process">The ID of the calling process, or 0 if the hint has none.</param>
     /// <param name="path">The file. Its bytes are retained. A path outside the directories is ignored.</param>
     void Add(FileHint hint, int process, TreePath path);
+
+    /// <summary>Records a sync of the file with this inode number, under any name. Ordered like a hint.</summary>
+    void AddSynced(ulong inode);
 }

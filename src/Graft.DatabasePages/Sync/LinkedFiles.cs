@@ -83,6 +83,10 @@ internal sealed class LinkedFiles(IFileWatcher watcher, TimeProvider time)
     /// <summary>Returns the names of a watched file, or null if the watch isn't a file's.</summary>
     internal HashSet<TreePath>? PathsOf(int watch) => _watches.GetValueOrDefault(watch)?.Paths;
 
+    /// <summary>Returns the names of the file with an inode number, or none if it has no watch.</summary>
+    internal IEnumerable<TreePath> NamesOf(ulong inode) =>
+        PathsOf(_inodes.GetValueOrDefault(inode, IFileWatcher.Missing)) ?? [];
+
     /// <summary>Returns copies of the watches that may be unnecessary, if it is time to check them.</summary>
     internal WatchedFile[] ListCollectable()
     {

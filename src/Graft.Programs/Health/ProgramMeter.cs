@@ -11,13 +11,62 @@ internal sealed class ProgramMeter : IDisposable
 
     private readonly Meter _meter;
     private readonly Histogram<double> _responseWait;
+    private readonly Histogram<double> _syncWait;
     private long _responseFailures;
+    private long _syncFailures;
 
     /// <param name="node">This node.</param>
     /// <param name="read">Returns the application's part of this node's health report.</param>
     internal ProgramMeter(NodeId node, Func<NodeVitals> read)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
+        ObserveVitals(read);
+        _responseWait = _meter.CreateHistogram(
+            "graft.program.response.wait.duration",
+            "s",
+            "Total time that a response to a request such as POST waited for the replication of files.",
+            tags: null,
+            NodeMeters.Latency
+        );
+        _meter.CreateObservableCounter(
+            "graft.program.response.failures",
+            () => Volatile.Read(ref _responseFailures),
+            description: "Responses that were discarded because the application's files could not be replicated."
+        );
+        _syncWait = _meter.CreateHistogram(
+            "graft.program.sync.wait.duration",
+            "s",
+            "Time that a call such as fsync waited for the replication of files.",
+            tags: null,
+            NodeMeters.Latency
+        );
+        _meter.CreateObservableCounter(
+            "graft.program.sync.failures",
+            () => Volatile.Read(ref _syncFailures),
+            description: "Calls such as fsync whose files could not be replicated."
+        );
+    }
+
+    public void Dispose() => _meter.Dispose();
+
+    /// <summary>Records a response that has passed the file barrier, or was discarded there.</summary>
+    internal void RecordResponse(TimeSpan waited, bool isDiscarded)
+    {
+        _responseWait.RecordSafely(waited.TotalSeconds);
+        if (isDiscarded)
+        {
+            Interlocked.Increment(ref _responseFailures);
+        }
+    }
+
+    internal void RecordSync(TimeSpan waited, bool hasFailed)
+    {
+        _syncWait.RecordSafely(waited.TotalSeconds);
+        Interlocked.Add(ref _syncFailures, hasFailed ? 1 : 0);
+    }
+
+    private void ObserveVitals(Func<NodeVitals> read)
+    {
         _meter.CreateObservableGauge(
             "graft.program.up",
             () => read().ProgramState == ProgramState.Up ? 1 : 0,
@@ -49,29 +98,5 @@ internal sealed class ProgramMeter : IDisposable
             () => read().ProgramUnreplicatedFiles ?? 0,
             description: "Files set aside on this machine because their data may not have been replicated."
         );
-        _responseWait = _meter.CreateHistogram(
-            "graft.program.response.wait.duration",
-            "s",
-            "Total time that a response to a request such as POST waited for the replication of files.",
-            tags: null,
-            NodeMeters.Latency
-        );
-        _meter.CreateObservableCounter(
-            "graft.program.response.failures",
-            () => Volatile.Read(ref _responseFailures),
-            description: "Responses that were discarded because the application's files could not be replicated."
-        );
-    }
-
-    public void Dispose() => _meter.Dispose();
-
-    /// <summary>Records a response that has passed the file barrier, or was discarded there.</summary>
-    internal void RecordResponse(TimeSpan waited, bool isDiscarded)
-    {
-        _responseWait.RecordSafely(waited.TotalSeconds);
-        if (isDiscarded)
-        {
-            Interlocked.Increment(ref _responseFailures);
-        }
     }
 }

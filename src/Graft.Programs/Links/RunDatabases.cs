@@ -25,6 +25,9 @@ internal sealed record RunDatabases(
     /// <summary>Measures the application's waits for replication, for the health check.</summary>
     internal ApplicationDelays Delays { get; } = new(TimeProvider.System);
 
+    /// <summary>Receives the time that each sync has waited for replication, and whether it failed.</summary>
+    internal Action<TimeSpan, bool>? SyncEnded { get; init; }
+
     /// <summary>Stages a file before it gets a path in the tree, given that path and the file's real path.</summary>
     internal Func<TreePath, byte[], CancellationToken, Task>? Stage { get; init; }
 }

@@ -44,6 +44,9 @@ internal sealed class ProgramRunner(
     /// <summary>Called when the application starts or exits on this machine.</summary>
     internal Action? Changed { get; init; }
 
+    /// <inheritdoc cref="RunDatabases.SyncEnded"/>
+    internal Action<TimeSpan, bool>? SyncEnded { get; init; }
+
     /// <summary>The application, or null if it isn't running on this machine.</summary>
     internal SupervisedProgram? Running => _running;
 
@@ -315,6 +318,7 @@ internal sealed class ProgramRunner(
                 {
                     Barrier = tracked?.Sync,
                     Hints = tracked?.Sync,
+                    SyncEnded = SyncEnded,
                     Stage = directories is null ? null : directories.StageAsync,
                 },
                 pages,

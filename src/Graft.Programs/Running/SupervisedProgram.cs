@@ -317,11 +317,11 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 case SupervisorMessage.Stage:
                     _ = DelayWriterAsync(message.Header.Number, StageAsync(message.Body.ToArray()));
                     break;
-                case SupervisorMessage.Barrier when message.IsYes:
-                    _ = DelayWriterAsync(message.Header.Number, Databases.Barrier!.WaitAsync(_ended.Token).AsTask());
-                    break;
                 case SupervisorMessage.Barrier:
-                    _ = DecideBarrierAsync(message.Header.Number);
+                    _ = DecideBarrierAsync(message.Header.Number, (BarrierKind)message.Header.Flags);
+                    break;
+                case SupervisorMessage.Synced:
+                    Databases.Hints?.AddSynced(message.Header.Number);
                     break;
                 case SupervisorMessage.Pong:
                     Responses?.OnPong();
@@ -362,9 +362,10 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         Link.Decide(number, isCommitted: true);
     }
 
-    // The supervisor reports the success of a graft exec command only after this decision.
-    private async Task DecideBarrierAsync(ulong number)
+    private async Task DecideBarrierAsync(ulong number, BarrierKind kind)
     {
+        using ApplicationDelays.Wait? delay = kind == BarrierKind.Command ? null : Databases.Delays.Begin();
+        long began = Stopwatch.GetTimestamp();
         string? refusal;
         try
         {
@@ -375,12 +376,20 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             refusal = failure.Message;
         }
 
-        if (refusal is not null)
+        Link.Decide(number, refusal is null);
+        if (kind == BarrierKind.Sync)
         {
-            Log.Warns(_logger, $"The changes of a graft exec command may not be replicated. {refusal}");
+            Databases.SyncEnded?.Invoke(Stopwatch.GetElapsedTime(began), refusal is not null);
         }
 
-        Link.Decide(number, refusal is null);
+        if (refusal is not null && kind != BarrierKind.Writers)
+        {
+            string problem =
+                kind == BarrierKind.Sync
+                    ? "A sync of the application's files could not be replicated."
+                    : "The changes of a graft exec command may not be replicated.";
+            Log.Warns(_logger, $"{problem} {refusal}");
+        }
     }
 
     private static void CheckVersion(ReadOnlySpan<byte> handshake)

@@ -80,8 +80,8 @@ internal sealed partial class GuardedDatabases
     // Returns the database or candidate that an open refers to, or null for an ordinary file.
     private DatabasePath? FindForOpen(ReadOnlySpan<byte> main, DatabasePath? named, FileRole role, int flags)
     {
-        // SQLite uses none of O_WRONLY, O_EXCL, O_TRUNC, O_APPEND and O_DIRECTORY for these files.
-        const int Unlike = Linux.WriteOnly | 0x80 | Linux.Truncate | 0x400 | 0x10000;
+        // SQLite uses none of O_WRONLY, O_EXCL, O_TRUNC, O_APPEND, O_DIRECTORY and O_SYNC for these files.
+        const int Unlike = Linux.WriteOnly | 0x80 | Linux.Truncate | 0x400 | 0x10000 | Linux.Synchronous;
         if ((flags & (Unlike | Linux.ReadWrite)) != Linux.ReadWrite || role == FileRole.Shared)
         {
             return null;

@@ -44,8 +44,8 @@ internal sealed class RunRoots
     internal bool Contains(ReadOnlySpan<byte> realPath) => Find(realPath, out _) >= 0;
 
     /// <summary>Returns whether a path is in a replicated directory and isn't excluded.</summary>
-    internal bool IsReplicated(ReadOnlySpan<byte> realPath) =>
-        TryGetTreePath(realPath, stackalloc byte[realPath.Length + 256], out _);
+    internal bool IsReplicated(ReadOnlySpan<byte> realPath, bool isDirectory = false) =>
+        TryGetTreePath(realPath, stackalloc byte[realPath.Length + 256], out _, isDirectory);
 
     /// <summary>Returns whether a path is one of the replicated directories themselves.</summary>
     internal bool IsRoot(ReadOnlySpan<byte> realPath) =>
@@ -61,8 +61,9 @@ internal sealed class RunRoots
     /// <param name="realPath">The absolute path without symbolic links.</param>
     /// <param name="to">The destination, which needs room for the real path and a directory's name.</param>
     /// <param name="length">The length of the result.</param>
+    /// <param name="isDirectory">Whether the patterns for directories apply to the last component.</param>
     /// <returns>False if the path is outside the replicated directories, or excluded.</returns>
-    internal bool TryGetTreePath(ReadOnlySpan<byte> realPath, Span<byte> to, out int length)
+    internal bool TryGetTreePath(ReadOnlySpan<byte> realPath, Span<byte> to, out int length, bool isDirectory = false)
     {
         int index = Find(realPath, out ReadOnlySpan<byte> rest);
         length = 0;
@@ -75,7 +76,7 @@ internal sealed class RunRoots
         name.CopyTo(to);
         rest.CopyTo(to[name.Length..]);
         length = name.Length + rest.Length;
-        return !_excludes.IsExcludedInTree(to[..length], isDirectory: false);
+        return !_excludes.IsExcludedInTree(to[..length], isDirectory);
     }
 
     /// <summary>

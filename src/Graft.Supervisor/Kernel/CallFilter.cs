@@ -215,6 +215,11 @@ internal sealed unsafe class CallFilter
         If((uint)SystemCall.FlushFileSystem, Notify);
         If((uint)SystemCall.FlushRange, Notify);
         If((uint)SystemCall.LandlockRestrict, Notify);
+        Before(SystemCall.WriteVectorAt2, () =>
+        {
+            LoadArgument(5);
+            When(Linux.SynchronousWrite, () => Return(Notify), Code.JumpIfSet);
+        });
         For(SystemCall.FlushMemory, () =>
         {
             LoadArgument(2);

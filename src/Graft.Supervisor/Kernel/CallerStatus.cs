@@ -19,6 +19,9 @@ internal sealed class CallerStatus
     /// <summary>The id of the thread that traces this thread, or 0.</summary>
     internal int Tracer => (int)Number("\nTracerPid:\t"u8, 0);
 
+    /// <summary>The number of threads in the process.</summary>
+    internal int Threads => (int)Number("\nThreads:\t"u8, 0);
+
     /// <summary>The user for file access (fsuid).</summary>
     internal uint User => Number("\nUid:\t"u8, 3);
 

@@ -5,8 +5,9 @@ namespace Graft.Supervisor;
 
 /// <summary>Responds to suspended calls on database files, and opens those files on the application's behalf.</summary>
 /// <param name="listener">The source of the calls.</param>
+/// <param name="injector">Reserves descriptor numbers.</param>
 /// <param name="report">Receives the explanation when a process can't be given a descriptor.</param>
-internal sealed unsafe class HeldCalls(CallListener listener, Action<string> report) : IHeldCalls
+internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injector, Action<string> report) : IHeldCalls
 {
     private const int AccessMode = 3;
 
@@ -15,6 +16,10 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
     private readonly BitArray _issued = new(WatchedDescriptors.End);
     private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
+    private readonly OpenFileLimits _limits = new();
+
+    // The process that last received each watched number, until the first sync of that number.
+    private readonly Dictionary<int, int> _unsynced = [];
 
     /// <summary>
     /// Whether main files get odd numbers if possible, and sidecars even ones. The filter then intercepts every write
@@ -24,6 +29,9 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
 
     /// <summary>The latest watched or tracked descriptor, and the process that received it.</summary>
     internal (int Process, int Descriptor) LastInstalled { get; private set; }
+
+    // Whether a free number stays free, because only the suspended caller uses its descriptor table.
+    private bool IsCallerAlone => _caller.Threads == 1 && !injector.HasSharedTables;
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
@@ -75,24 +83,40 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     }
 
     /// <summary>
-    /// Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>. After any failure, this
-    /// method returns false and leaves the call to the kernel.
+    /// Must precede <see cref="TryOpenWatched"/>. Returns true if the open will arrive again, with a reserved number.
     /// </summary>
-    internal bool TryOpenTracked(in Notification call, CallerPath path, in OpenArguments open, out FileStatus file)
+    internal bool TryReserveWatched(Notification call, FileRole role) =>
+        role != FileRole.Shared
+        && FindReserved(call.Process) is null
+        && _caller.TryRead(call.Process)
+        && !IsCallerAlone
+        && TryReserve(call, attempt => WatchedDescriptors.FindFree(call.Process, PrefersOdd(role), attempt));
+
+    /// <summary>Records a sync of a watched descriptor, and returns true if it is known to be the first.</summary>
+    internal bool TakeFirstSync(int thread, int descriptor) =>
+        _unsynced.Remove(descriptor, out int process) && ProcessFolder.HasThread(process, thread);
+
+    /// <summary>Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>.</summary>
+    internal InstallOutcome OpenTracked(
+        in Notification call,
+        CallerPath path,
+        in OpenArguments open,
+        out FileStatus file
+    )
     {
         path.Real.CopyTo(_path);
         _path[path.Real.Length] = 0;
         file = default;
         bool mayOverwriteLarge =
             path.Status.Length >= TrackedDescriptors.LargeBytes && (open.Flags & (Linux.Append | Linux.Truncate)) == 0;
+        InstallOutcome outcome = InstallOutcome.Declined;
         if (
             ProcessFolder.ReadMountNamespace(call.Process) != _mounts
-            || !_caller.TryRead(call.Process)
-            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, mayOverwriteLarge, out int target)
+            || TakeTracked(call, mayOverwriteLarge, out outcome) is not (> 0 and int target)
             || OpenAsCaller(open.Flags, open.Mode) is not (>= 0 and int source)
         )
         {
-            return false;
+            return outcome;
         }
 
         file = Linux.Examine(source);
@@ -107,24 +131,23 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
             }
         }
 
-        return error == 0;
+        return error == 0 ? InstallOutcome.Installed : InstallOutcome.Declined;
     }
 
     /// <summary>
-    /// Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>, or returns false. A
-    /// container may forbid the necessary pidfd_getfd(2).
+    /// Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>. A container may forbid
+    /// the necessary pidfd_getfd(2).
     /// </summary>
-    internal bool TryDuplicateTracked(in Notification call, FileIdentity file)
+    internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file)
     {
         bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
         bool isHigh = unchecked((int)call.Argument0) >= TrackedDescriptors.SelectEnd;
         if (
-            !_caller.TryRead(call.Process)
-            || !TrackedDescriptors.TryFindFree(call.Process, call.Id, isHigh, out int target)
+            TakeTracked(call, isHigh, out InstallOutcome outcome) is not (> 0 and int target)
             || (isControl && unchecked((uint)call.Argument2) > target)
         )
         {
-            return false;
+            return outcome;
         }
 
         nint process = Linux.Call(SystemCall.OpenProcess, _caller.Process);
@@ -136,7 +159,7 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
             && Install(new HeldCall(call.Id, call.Process, default, default, Flags: flags), source, target) == 0;
         Linux.Call(SystemCall.Close, source);
         Linux.Call(SystemCall.Close, process);
-        return isInstalled;
+        return isInstalled ? InstallOutcome.Installed : InstallOutcome.Declined;
     }
 
     /// <summary>Returns whether any process has ever received a database's file under this number.</summary>
@@ -205,7 +228,7 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
     // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
     private int ReturnWatched(in HeldCall call, int source, ReadOnlySpan<byte> path)
     {
-        int error = InstallWatched(call, source, TracksWrites ? call.Role == FileRole.Main : null);
+        int error = InstallWatched(call, source);
         if (error != Linux.BadDescriptor)
         {
             return error;
@@ -223,45 +246,70 @@ internal sealed unsafe class HeldCalls(CallListener listener, Action<string> rep
         return Linux.TooManyFiles;
     }
 
-    private int InstallWatched(in HeldCall call, int source, bool? isOdd)
+    private int InstallWatched(in HeldCall call, int source)
     {
-        if (!WatchedDescriptors.TryFindFree(call.Process, isOdd, out int target))
+        // Without the tracer nothing can reserve a number, and the application couldn't use its databases at all.
+        int target = FindReserved(call.Process) ?? WatchedDescriptors.FindFree(call.Process, PrefersOdd(call.Role), 0);
+        if (!WatchedDescriptors.Contains(target))
         {
             return Linux.BadDescriptor;
         }
 
-        _issued[target] = true;
+        (_issued[target], _unsynced[target]) = (true, _caller.Process);
         return Install(call, source, target);
+    }
+
+    private bool? PrefersOdd(FileRole role) => TracksWrites ? role == FileRole.Main : null;
+
+    private int? FindReserved(int thread) => (injector.Find(thread) as DescriptorReservation)?.Number;
+
+    private bool TryReserve(in Notification call, Func<int, int> choose) =>
+        injector.TryRequest(listener, call, new DescriptorReservation(call.Process, _caller.Process, _limits, choose));
+
+    // Returns a number that no other thread can take. Otherwise returns 0, and the outcome for the call.
+    private int TakeTracked(Notification call, bool mayExceedSelect, out InstallOutcome outcome)
+    {
+        outcome = InstallOutcome.Declined;
+        if (!_caller.TryRead(call.Process))
+        {
+            return 0;
+        }
+
+        if (FindReserved(call.Process) is { } reserved)
+        {
+            return TrackedDescriptors.ReportsAllWrites(reserved) ? reserved : 0;
+        }
+
+        int free = Choose(0);
+        if (free == 0 || IsCallerAlone)
+        {
+            return free;
+        }
+
+        outcome = TryReserve(call, attempt => attempt == 0 ? free : Choose(attempt))
+            ? InstallOutcome.Restarted
+            : outcome;
+        return 0;
+
+        int Choose(int attempt) =>
+            TrackedDescriptors.FindFree(call.Process, unchecked(call.Id + (ulong)attempt), mayExceedSelect);
     }
 
     private int Install(in HeldCall call, int source, int target)
     {
         LastInstalled = (_caller.Process, target);
         int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
-        return error == Linux.BadDescriptor ? ReturnAboveLimit(call, source, target) : error;
-    }
-
-    // The soft limit for open files applies only when a descriptor is created. Raise the limit for that moment, and
-    // restore it before the caller continues.
-    private int ReturnAboveLimit(in HeldCall call, int source, int target)
-    {
-        const int OpenFiles = 7;
-        ulong* before = stackalloc ulong[2];
-        ulong* raised = stackalloc ulong[2];
-        if (Linux.Call(SystemCall.Limit, call.Process, OpenFiles, 0, (nint)before) != 0)
+        if (error != Linux.BadDescriptor)
         {
-            return Linux.BadDescriptor;
+            return error;
         }
 
-        raised[0] = (ulong)target + 1;
-        raised[1] = Math.Max(raised[0], before[1]);
-        if (Linux.Call(SystemCall.Limit, call.Process, OpenFiles, (nint)raised) != 0)
+        // The number is above the soft limit, which must be restored before the caller continues.
+        using (_limits.Allow(_caller.Process, target))
         {
-            return Linux.BadDescriptor;
+            error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: false);
         }
 
-        int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: false);
-        Linux.Call(SystemCall.Limit, call.Process, OpenFiles, (nint)before);
         if (error == 0)
         {
             listener.Return(call.Id, target);

@@ -33,6 +33,15 @@ internal static unsafe partial class Linux
     internal const int DoNotFollow = 0x20000;
     internal const int CloseOnExecute = 0x80000;
 
+    /// <summary>The bits of O_SYNC, one of which is O_DSYNC.</summary>
+    internal const int Synchronous = 0x101000;
+
+    /// <summary>RWF_DSYNC and RWF_SYNC of pwritev2(2).</summary>
+    internal const uint SynchronousWrite = 0x6;
+
+    /// <summary>SYNC_FILE_RANGE_WAIT_BEFORE and SYNC_FILE_RANGE_WAIT_AFTER.</summary>
+    internal const uint WaitForRange = 0x5;
+
     /// <summary>O_PATH: resolves a path without opening the file.</summary>
     internal const int PathOnly = 0x200000;
 

@@ -248,6 +248,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         );
     }
 
+    /// <summary>Reports that a process syncs a file, whatever its names are.</summary>
+    internal void SendSynced(ulong inode) =>
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Synced, 0, 0, inode), []);
+
     /// <summary>Reports why the supervisor failed, or why the application could not be started.</summary>
     internal void SendFailed(string reason) => PostText(SupervisorMessage.Failed, 0, reason);
 
@@ -255,12 +259,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     internal void SendStarted() => PostText(SupervisorMessage.Started, 0, "");
 
     /// <summary>Requests a decision once the changed files are replicated. Returns the decision's number.</summary>
-    /// <param name="isForWriter">Whether the barrier only delays writers, so that its outcome is irrelevant.</param>
-    internal ulong SendBarrier(bool isForWriter = false)
+    internal ulong SendBarrier(BarrierKind kind = BarrierKind.Command)
     {
         ulong number = TakeNumber();
-        ushort flags = isForWriter ? MessageHeader.Yes : default;
-        Post(new MessageHeader(0, (byte)SupervisorMessage.Barrier, 0, flags, number), []);
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Barrier, 0, (ushort)kind, number), []);
         return number;
     }
 

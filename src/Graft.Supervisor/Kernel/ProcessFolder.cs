@@ -78,6 +78,16 @@ internal static unsafe class ProcessFolder
         }
     }
 
+    /// <summary>Lists the descriptors ("/fd") or the threads ("/task") of a process in a new list.</summary>
+    internal static List<int> ListNumbers(int process, ReadOnlySpan<byte> name)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        List<int> numbers = [];
+        WritePath(path, process, name);
+        ReadNumbers(path, numbers);
+        return numbers;
+    }
+
     /// <summary>Gets the status of the file that a process has open under a descriptor.</summary>
     internal static bool TryExamine(int process, int descriptor, out FileStatus file)
     {
@@ -115,6 +125,13 @@ internal static unsafe class ProcessFolder
         return Linux.TryReadStart(path, text)
             ? !Utf8Parser.TryParse(text, out int current, out _) || current == number
             : IsActive(thread);
+    }
+
+    internal static bool HasThread(int process, int thread)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, process, "/task/"u8, thread);
+        return Linux.TryExamine(path, isLink: false, out _);
     }
 
     /// <summary>Returns the identity of a thread's mount namespace.</summary>

@@ -11,6 +11,13 @@ namespace Graft.Supervisor;
 /// <param name="Path">The file's real path.</param>
 internal sealed record SharedMapping(ByteRange Addresses, long Offset, bool IsWritable, ulong Inode, byte[] Path)
 {
+    /// <summary>Whether this is shared memory that has never had a name in a file system.</summary>
+    internal bool IsAnonymous =>
+        Path is not [(byte)'/', ..]
+        || Path.AsSpan().StartsWith("/dev/zero "u8)
+        || Path.AsSpan().StartsWith("/memfd:"u8)
+        || Path.AsSpan().StartsWith("/SYSV"u8);
+
     /// <summary>Lists the mappings of a process. The list is empty if the process can't be inspected.</summary>
     internal static List<SharedMapping> List(int process)
     {

@@ -1,50 +1,36 @@
-using System.Runtime.InteropServices;
-
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Prevents signals from failing intercepted calls. All methods must be called on the same thread.
+/// Handles ptrace stops, and prevents signals from failing intercepted calls. All methods must be called on the same
+/// thread.
 /// </summary>
 /// <remarks>
 /// Until the supervisor has received an intercepted call, a signal interrupts the call with <c>ERESTARTSYS</c>, even
 /// though calls such as <c>unlink</c> and <c>fsync</c> are never interrupted otherwise. If the handler lacks
 /// <c>SA_RESTART</c>, the kernel turns that value into <c>EINTR</c>, but only after a tracer has seen the signal
 /// (<c>handle_signal</c> in arch/x86/kernel/signal.c). The tracer replaces the value with <c>ERESTARTNOINTR</c>, so the
-/// call is repeated after the handler. Processes stop only for signals and for new threads and processes.
+/// call is repeated after the handler.
 /// </remarks>
 /// <param name="filter">The filter of the traced processes.</param>
 /// <param name="stops">Is notified of the stops that the supervisor has requested.</param>
-internal sealed unsafe class SignalTracer(CallFilter filter, ThreadStops stops)
+/// <param name="injector">Is notified of the stops of its injections.</param>
+/// <param name="stepper">Is notified of the stops of stepped threads.</param>
+internal sealed unsafe class SignalTracer(
+    CallFilter filter,
+    ThreadStops stops,
+    CallInjector injector,
+    WriteStepper stepper
+)
 {
-    // The kernel's internal results of an interrupted call (include/linux/errno.h).
-    private const long RestartIfAllowed = -512;
-    private const long RestartAlways = -513;
-    private const long RestartIfNoHandler = -514;
-
-    private const int ResultOffset = 80;
-
     private readonly CallerPath _path = new();
 
-    private enum Request
+    private enum TraceEvent
     {
-        SetRegister = 6,
-        Continue = 7,
-        GetRegisters = 12,
-        GetSignal = 0x4202,
-        Seize = 0x4206,
-        Listen = 0x4208,
-    }
-
-    /// <summary>
-    /// Traces a process and all of its future threads and descendants, which are killed if the supervisor dies. Returns
-    /// 0 or an errno value.
-    /// </summary>
-    internal static int Attach(int process)
-    {
-        // PTRACE_O_TRACEFORK, PTRACE_O_TRACEVFORK and PTRACE_O_TRACECLONE; PTRACE_O_EXITKILL.
-        const int FollowChildren = 0xE;
-        const int KillOnExit = 0x100000;
-        return Trace(Request.Seize, process, 0, FollowChildren | KillOnExit) ? 0 : Linux.Error;
+        None = 0,
+        Fork = 1,
+        Clone = 3,
+        Execute = 4,
+        Stop = 128,
     }
 
     /// <summary>Resumes a thread after a ptrace stop.</summary>
@@ -52,39 +38,51 @@ internal sealed unsafe class SignalTracer(CallFilter filter, ThreadStops stops)
     /// <param name="status">The stop's signal, with the ptrace event in the second byte.</param>
     internal void Resume(int thread, int status)
     {
-        const int StopEvent = 128;
         const int Trap = 5;
+        const int CallTrap = Trap | 0x80;
         int signal = status & 0xFF;
-        int traceEvent = status >> 8;
-        if (traceEvent == 0)
+        int delivered = 0;
+        var traceEvent = (TraceEvent)(status >> 8);
+        switch (traceEvent)
         {
-            if (signal == ThreadStops.Signal && IsOwnSignal(thread))
-            {
+            case TraceEvent.None when signal == CallTrap:
+                OnCallStop(thread);
+                break;
+            case TraceEvent.None when signal == ThreadStops.Signal && Tracee.HasOwnSignal(thread):
                 stops.OnStopped(thread);
-                signal = 0;
-            }
+                injector.OnStopped(thread);
+                RestartCall(thread);
+                break;
+            case TraceEvent.None:
+                RestartCall(thread);
+                delivered = signal;
+                break;
+            case TraceEvent.Stop when signal != Trap:
+                Tracee.Listen(thread);
+                return;
+            case TraceEvent.Fork or TraceEvent.Clone when Tracee.TryReadCall(thread, out Registers registers):
+                injector.OnClone(registers.ToCall(thread));
+                break;
+            case TraceEvent.Execute:
+                // The caller has taken the ID of the main thread, whose exit isn't reported (ptrace(2)).
+                Forget(Tracee.ReadEventMessage(thread));
+                Forget(thread);
+                break;
+        }
 
-            RestartCall(thread);
-            Trace(Request.Continue, thread, 0, signal);
-        }
-        else
+        if (signal != CallTrap)
         {
-            // After a stop signal, the process must stay stopped until SIGCONT ("Group-stop" in ptrace(2)).
-            Trace(traceEvent == StopEvent && signal != Trap ? Request.Listen : Request.Continue, thread, 0, 0);
+            stepper.OnStopped(thread, mayBeNew: traceEvent is TraceEvent.Stop or TraceEvent.Execute);
         }
+
+        Tracee.Continue(thread, delivered, injector.Find(thread) is not null || stepper.IsStepped(thread));
     }
 
-    private static bool Trace(Request request, int thread, nint address, nint data) =>
-        Linux.Call(SystemCall.Trace, (nint)request, thread, address, data) == 0;
-
-    // Checks si_code and si_pid of the pending siginfo_t.
-    private static bool IsOwnSignal(int thread)
+    /// <summary>Forgets a thread that has exited, before its ID is reused.</summary>
+    internal void Forget(int thread)
     {
-        const int SentToThread = -6;
-        int* signal = stackalloc int[32];
-        return Trace(Request.GetSignal, thread, 0, (nint)signal)
-            && signal[2] == SentToThread
-            && signal[4] == Environment.ProcessId;
+        injector.Forget(thread);
+        stepper.Forget(thread);
     }
 
     // Tracing makes ignored signals wake a process, such as SIGCHLD without a handler (BUGS in ptrace(2)). These calls
@@ -126,40 +124,44 @@ internal sealed unsafe class SignalTracer(CallFilter filter, ThreadStops stops)
         return hasRoom;
     }
 
+    private void OnCallStop(int thread)
+    {
+        // PTRACE_EVENTMSG_SYSCALL_EXIT.
+        const int Exit = 2;
+        if (
+            Tracee.ReadEventMessage(thread) != Exit
+            || !Tracee.TryReadCall(thread, out Registers registers)
+            || registers.IsRestarting
+        )
+        {
+            return;
+        }
+
+        if (injector.Find(thread) is null)
+        {
+            stepper.OnCallEnded(thread, registers);
+        }
+        else
+        {
+            injector.Advance(thread, registers.Result);
+        }
+    }
+
     private void RestartCall(int thread)
     {
-        const ulong CodeSegmentX64 = 0x33;
-        Registers registers = default;
-        if (!Trace(Request.GetRegisters, thread, 0, (nint)(&registers)))
+        if (!Tracee.TryReadCall(thread, out Registers registers))
         {
             return;
         }
 
-        // The number is -1 if the signal didn't arrive during a system call.
-        if (registers.Number is < 0 or > int.MaxValue || registers.CodeSegment != CodeSegmentX64)
+        Notification call = registers.ToCall(thread);
+        if (registers.Result == Registers.RestartIfAllowed && filter.Notifies(call) && !CanBlock(call))
         {
-            return;
-        }
-
-        var call = new Notification
-        {
-            Process = thread,
-            Number = (int)registers.Number,
-            Architecture = Notification.ArchitectureX64,
-            Argument0 = registers.Argument0,
-            Argument1 = registers.Argument1,
-            Argument2 = registers.Argument2,
-            Argument3 = registers.Argument3,
-            Argument4 = registers.Argument4,
-            Argument5 = registers.Argument5,
-        };
-        if (registers.Result == RestartIfAllowed && filter.Notifies(call) && !CanBlock(call))
-        {
-            Trace(Request.SetRegister, thread, ResultOffset, (nint)RestartAlways);
+            Tracee.Write(thread, registers with { Result = Registers.RestartAlways });
         }
         else if (registers.Result == -Linux.Interrupted && FailsAtIgnoredSignal((SystemCall)call.Number))
         {
-            Trace(Request.SetRegister, thread, ResultOffset, (nint)RestartIfNoHandler);
+            Tracee.Write(thread, registers with { Result = Registers.RestartIfNoHandler });
         }
     }
 
@@ -183,37 +185,5 @@ internal sealed unsafe class SignalTracer(CallFilter filter, ThreadStops stops)
         return (open.Flags & (Linux.DoNotWait | Linux.ReadWrite)) == 0
             && _path.Resolve(call.Process, open) == PathOutcome.Exists
             && _path.Status.Kind == FileKind.Pipe;
-    }
-
-    // The kernel's struct user_regs_struct.
-    [StructLayout(LayoutKind.Explicit, Size = 216)]
-    private struct Registers
-    {
-        [FieldOffset(56)]
-        internal ulong Argument3;
-
-        [FieldOffset(64)]
-        internal ulong Argument5;
-
-        [FieldOffset(72)]
-        internal ulong Argument4;
-
-        [FieldOffset(ResultOffset)]
-        internal long Result;
-
-        [FieldOffset(96)]
-        internal ulong Argument2;
-
-        [FieldOffset(104)]
-        internal ulong Argument1;
-
-        [FieldOffset(112)]
-        internal ulong Argument0;
-
-        [FieldOffset(120)]
-        internal long Number;
-
-        [FieldOffset(136)]
-        internal ulong CodeSegment;
     }
 }

@@ -28,6 +28,19 @@ internal sealed class ThreadStops(Action stopped)
         && _status.Tracer == Tracer
         && Linux.Call(SystemCall.KillThread, _status.Process, thread, Signal) == 0;
 
+    /// <summary>Makes a thread stop, and then repeat its suspended call. Returns false if it isn't traced.</summary>
+    internal bool TryRestart(CallListener listener, in Notification call)
+    {
+        // The kernel acts on this result only while a signal is pending, so the request must come first.
+        bool isRequested = TryRequest(call.Process);
+        if (isRequested)
+        {
+            listener.Finish(call.Id, -Registers.RestartAlways);
+        }
+
+        return isRequested;
+    }
+
     /// <summary>Sets whether threads stay stopped. Otherwise they continue immediately.</summary>
     internal void Hold(bool isHolding)
     {

@@ -29,28 +29,26 @@ internal static class TrackedDescriptors
     /// <summary>Returns whether a descriptor is stdout or stderr, for which the filter intercepts seeks.</summary>
     internal static bool IsStream(int descriptor) => descriptor is 1 or 2;
 
-    /// <summary>Finds a number that a process doesn't use, with a bounded number of probes.</summary>
+    /// <summary>Returns a number that a process doesn't use at the moment, or 0 after a few probes.</summary>
     /// <param name="process">The process.</param>
     /// <param name="seed">Selects the first probe, and should differ between calls.</param>
     /// <param name="mayExceedSelect">Whether to use the higher ranges even if the process has few descriptors.</param>
-    /// <param name="descriptor">Receives the number.</param>
-    internal static bool TryFindFree(int process, ulong seed, bool mayExceedSelect, out int descriptor)
+    internal static int FindFree(int process, ulong seed, bool mayExceedSelect)
     {
         const int Probes = 16;
         const int Stride = 37;
-        descriptor = 0;
 
         // A process that has closed a standard stream may rely on getting the lowest free number.
         for (int stream = 0; stream <= 2; stream++)
         {
             if (WatchedDescriptors.IsFree(process, stream))
             {
-                return false;
+                return 0;
             }
         }
 
         // posix_spawn rejects descriptors from the soft limit up (__spawn_valid_fd in glibc).
-        ulong limit = ReadSoftLimit(process);
+        ulong limit = OpenFileLimits.ReadSoft(process);
         foreach ((int first, int count) in Ranges)
         {
             // A server with too many connections for the first range still needs its uploads to be paced.
@@ -66,22 +64,14 @@ internal static class TrackedDescriptors
             bool isUsable = (ulong)(first + count) <= limit && WatchedDescriptors.IsUsable(process, first, count);
             for (int probe = 0; isUsable && probe < Probes; probe++)
             {
-                descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
+                int descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
                 if (WatchedDescriptors.IsFree(process, descriptor))
                 {
-                    return true;
+                    return descriptor;
                 }
             }
         }
 
-        return false;
-    }
-
-    // A limit that can't be read can't be raised either, so the kernel enforces it.
-    private static unsafe ulong ReadSoftLimit(int process)
-    {
-        const int OpenFiles = 7;
-        ulong* limits = stackalloc ulong[2];
-        return Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits) == 0 ? limits[0] : ulong.MaxValue;
+        return 0;
     }
 }

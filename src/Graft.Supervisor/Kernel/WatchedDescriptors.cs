@@ -26,11 +26,11 @@ internal static class WatchedDescriptors
         return isFound;
     }
 
-    /// <summary>Finds a watched number that a process doesn't use. Returns false if none is safe to use.</summary>
+    /// <summary>Returns a watched number that a process doesn't use at the moment, or 0.</summary>
     /// <param name="process">The process.</param>
     /// <param name="isOdd">Whether to prefer an odd or an even number, or null for the highest one.</param>
-    /// <param name="descriptor">Receives the number.</param>
-    internal static bool TryFindFree(int process, bool? isOdd, out int descriptor)
+    /// <param name="skipped">How many to skip. A number that a blocked <c>accept</c> has taken seems free.</param>
+    internal static int FindFree(int process, bool? isOdd, int skipped)
     {
         // Parity is only an optimization. It doesn't justify a higher range, which select(2) can't use.
         foreach ((int first, int count) in Ranges)
@@ -38,25 +38,19 @@ internal static class WatchedDescriptors
             if (
                 IsUsable(process, first, count)
                 && (
-                    TryFindIn(process, (first, count), isOdd, out descriptor)
-                    || (isOdd is not null && TryFindIn(process, (first, count), !isOdd, out descriptor))
+                    TryFindIn(process, (first, count), isOdd, ref skipped, out int descriptor)
+                    || (isOdd is not null && TryFindIn(process, (first, count), !isOdd, ref skipped, out descriptor))
                 )
             )
             {
-                return true;
+                return descriptor;
             }
         }
 
-        descriptor = 0;
-        return false;
+        return 0;
     }
 
-    /// <summary>Returns whether a descriptor can be installed in a range of numbers.</summary>
-    /// <remarks>
-    /// Installing a descriptor replaces any descriptor with the same number, which another thread might open in the
-    /// meantime. Linux assigns the lowest free number, so that race can't happen while numbers far below the range are
-    /// free.
-    /// </remarks>
+    /// <summary>Returns whether a process's own descriptors are still far below a range of numbers.</summary>
     internal static bool IsUsable(int process, int first, int count) =>
         IsFree(process, first - count) && IsFree(process, first - 1);
 
@@ -73,11 +67,17 @@ internal static class WatchedDescriptors
     /// <summary>Returns whether any process of the run can write to a file through an unwatched descriptor.</summary>
     internal static bool HasUnwatchedWriterInRun(FileIdentity file) => CountWritersInRun(file, isWatched: false) > 0;
 
-    private static bool TryFindIn(int process, (int First, int Count) range, bool? isOdd, out int descriptor)
+    private static bool TryFindIn(
+        int process,
+        (int First, int Count) range,
+        bool? isOdd,
+        ref int skipped,
+        out int descriptor
+    )
     {
         for (descriptor = range.First + range.Count - 1; descriptor >= range.First; descriptor--)
         {
-            if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor))
+            if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor) && skipped-- == 0)
             {
                 return true;
             }
@@ -96,11 +96,8 @@ internal static class WatchedDescriptors
     private static int CountWriters(int process, FileIdentity file, bool isWatched)
     {
         Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
-        var descriptors = new List<int>();
-        ProcessFolder.WritePath(path, process, "/fd"u8);
-        ProcessFolder.ReadNumbers(path, descriptors);
         int count = 0;
-        foreach (int descriptor in descriptors)
+        foreach (int descriptor in ProcessFolder.ListNumbers(process, "/fd"u8))
         {
             ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);
             if (

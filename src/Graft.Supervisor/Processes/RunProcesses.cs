@@ -39,7 +39,9 @@ internal sealed unsafe class RunProcesses : IDisposable
     {
         _filter = new CallFilter((ulong)Spawner.PathBuffer, tracksWrites);
         Stops = new ThreadStops(changed);
-        _tracer = new SignalTracer(_filter, Stops);
+        Injector = new CallInjector(Stops);
+        Stepper = new WriteStepper(Stops, Injector);
+        _tracer = new SignalTracer(_filter, Stops, Injector, Stepper);
         _changed = changed;
         new Thread(StartAll) { IsBackground = true, Name = "program" }.Start();
         new Thread(WaitForAll) { IsBackground = true, Name = "processes" }.Start();
@@ -53,6 +55,10 @@ internal sealed unsafe class RunProcesses : IDisposable
     }
 
     internal ThreadStops Stops { get; }
+
+    internal CallInjector Injector { get; }
+
+    internal WriteStepper Stepper { get; }
 
     /// <summary>The first process, which represents the application.</summary>
     internal StartedProcess Program { get; } = new();
@@ -262,7 +268,7 @@ internal sealed unsafe class RunProcesses : IDisposable
     {
         lock (_lock)
         {
-            _traceError = SignalTracer.Attach(_toTrace);
+            _traceError = Tracee.Attach(_toTrace);
             _toTrace = 0;
             Monitor.PulseAll(_lock);
         }
@@ -271,6 +277,7 @@ internal sealed unsafe class RunProcesses : IDisposable
     private void OnExited(int id, int exitCode)
     {
         const int DoNotWait = 1;
+        _tracer.Forget(id);
         StartedProcess? process;
         lock (_lock)
         {

@@ -15,4 +15,7 @@ internal readonly record struct ByteRange(long From, long To)
     /// <summary>Creates a range from the arguments of a system call, which may be invalid.</summary>
     internal static ByteRange Of(long offset, long length) =>
         offset < 0 || length < 0 ? default : new(offset, offset + Math.Min(length, long.MaxValue - offset));
+
+    /// <summary>Returns the range that two arguments of a system call describe.</summary>
+    internal static ByteRange OfArguments(ulong offset, ulong length) => unchecked(Of((long)offset, (long)length));
 }

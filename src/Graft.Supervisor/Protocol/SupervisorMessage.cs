@@ -26,6 +26,20 @@ internal enum SupervisorMessage : byte
     // The following kinds are sent only with --track-writes.
     Reply = 16,
     Stage = 17,
+    Synced = 18,
+}
+
+/// <summary>What waits for a barrier. The values are the flags of <see cref="SupervisorMessage.Barrier"/>.</summary>
+internal enum BarrierKind : ushort
+{
+    /// <summary>The exit code of a <c>graft exec</c> command.</summary>
+    Command = 0,
+
+    /// <summary>Throttled writers, for which the outcome is irrelevant.</summary>
+    Writers = 1,
+
+    /// <summary>A sync. A node of release 0.4.0 decides this kind like <see cref="Command"/>.</summary>
+    Sync = 2,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>

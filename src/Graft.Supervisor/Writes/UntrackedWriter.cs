@@ -14,10 +14,7 @@ internal readonly record struct UntrackedWriter(int Descriptor, FileStatus File)
         Span<byte> target = stackalloc byte[CallerPath.LengthMax];
         Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
         List<UntrackedWriter> found = [];
-        List<int> descriptors = [];
-        ProcessFolder.WritePath(path, process, "/fd"u8);
-        ProcessFolder.ReadNumbers(path, descriptors);
-        foreach (int descriptor in descriptors)
+        foreach (int descriptor in ProcessFolder.ListNumbers(process, "/fd"u8))
         {
             ProcessFolder.WritePath(path, process, "/fd/"u8, descriptor);
             if (

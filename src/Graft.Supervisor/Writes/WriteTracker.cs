@@ -1,8 +1,8 @@
 namespace Graft.Supervisor;
 
 /// <summary>
-/// Follows the application's changes to ordinary files in the replicated directories, and holds its calls for pauses
-/// and back-pressure (docs/internals/file-writes.md).
+/// Follows the application's changes to ordinary files in the replicated directories, and holds its calls for pauses,
+/// syncs and back-pressure (docs/internals/file-writes.md).
 /// </summary>
 internal sealed class WriteTracker : IDisposable
 {
@@ -13,7 +13,9 @@ internal sealed class WriteTracker : IDisposable
     private readonly NodeSocket _node;
     private readonly RunningCalls _running;
     private readonly WrittenFiles _files;
-    private readonly MappedFiles _mapped;
+    private readonly SyncedFiles _synced;
+    private readonly HeldSyncs _syncs;
+    private readonly SynchronousWrites _synchronous;
     private readonly WritePacer _pacer;
     private readonly PacedWrites _writes;
     private readonly ProgramPause _pause;
@@ -29,14 +31,18 @@ internal sealed class WriteTracker : IDisposable
         IGuardedDatabases databases,
         RunRoots roots,
         ThreadStops stops,
-        NodeSocket node
+        WriteStepper stepper,
+        NodeSocket node,
+        Action<string> report
     )
     {
         (_listener, _opener, _databases, _roots, _node) = (listener, opener, databases, roots, node);
         _running = new RunningCalls(stops);
         _files = new WrittenFiles(_running, roots, _watches);
-        _mapped = new MappedFiles(_files, roots, node);
-        _pacer = new WritePacer(() => node.SendBarrier(isForWriter: true), TimeProvider.System);
+        _synced = new SyncedFiles(_files, databases, roots, node);
+        _syncs = new HeldSyncs(() => node.SendBarrier(BarrierKind.Sync), RespondToSync, TimeProvider.System);
+        _synchronous = new SynchronousWrites(listener, stops, stepper, _synced, report);
+        _pacer = new WritePacer(() => node.SendBarrier(BarrierKind.Writers), TimeProvider.System);
         _writes = new PacedWrites(listener, _running, _pacer);
         _incoming = new IncomingFiles(roots, node);
         _pause = new ProgramPause(_running, stops, roots, node);
@@ -61,9 +67,10 @@ internal sealed class WriteTracker : IDisposable
     {
         if (_pause.HasRequests)
         {
-            _pause.Poll(_held);
+            _pause.Poll(_held.Concat(_syncs.Calls));
         }
 
+        _syncs.Poll();
         _watches.Poll();
     }
 
@@ -84,6 +91,8 @@ internal sealed class WriteTracker : IDisposable
                 break;
             case NodeMessage.TakeWritten:
                 _node.SendReply(message.Number, _files.Take(_node.LastRequest));
+                break;
+            case NodeMessage.Decision when _syncs.Decide(message.Number, message.Flags == MessageHeader.Yes):
                 break;
             case NodeMessage.Decision when _incoming.TryRelease(message.Number, out Notification call):
                 _held.Enqueue(call);
@@ -125,11 +134,8 @@ internal sealed class WriteTracker : IDisposable
             case SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
             case SystemCall.FileTruncate or SystemCall.Allocate:
                 return TryHandleFile(call, call.Argument0);
-            case SystemCall.FlushMemory:
-                _mapped.SyncMemory(call.Process, RangeOf(call.Argument0, call.Argument1));
-                return false;
-            case SystemCall.FlushAll or SystemCall.FlushFileSystem:
-                _mapped.SyncAll();
+            case SystemCall.Open or SystemCall.OpenAt or SystemCall.OpenAt2:
+                _synchronous.OnOpen(OpenArguments.Read(call).Flags);
                 return false;
             case SystemCall.LandlockRestrict:
                 _hasSandbox = true;
@@ -139,6 +145,18 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
+    /// <summary>Holds the current call, a sync, until it is replicated. Returns false if it needn't wait.</summary>
+    internal bool TryHoldSync(in Notification call)
+    {
+        bool mustWait = _synced.Report(call, Examined?.Status);
+        if (mustWait)
+        {
+            _syncs.Hold(call);
+        }
+
+        return mustWait;
+    }
+
     /// <summary>Answers an open of an ordinary file with a tracked descriptor, or returns false.</summary>
     internal bool TryOpen(in Notification call, CallerPath path, in OpenArguments open)
     {
@@ -146,6 +164,8 @@ internal sealed class WriteTracker : IDisposable
         bool isReplicated = _roots.IsReplicated(path.Real);
         if (!isReplicated && _files.Find(path.Status.Identity) is null)
         {
+            // Another name of the file may be replicated.
+            _synchronous.OnUntracked(call.Process, path.Status.LinkCount > 1 ? open.Flags : 0);
             return false;
         }
 
@@ -157,13 +177,20 @@ internal sealed class WriteTracker : IDisposable
         }
 
         // The supervisor's open would evade the restrictions of Landlock and openat2. SQLite only maps its -shm file.
-        if (
+        FileStatus opened = default;
+        InstallOutcome outcome =
             isReplicated
             && !_hasSandbox
             && (SystemCall)call.Number != SystemCall.OpenAt2
             && DatabasePath.Split(path.Real, out _) != FileRole.Shared
-            && _opener.TryOpenTracked(call, path, open, out FileStatus opened)
-        )
+                ? _opener.OpenTracked(call, path, open, out opened)
+                : InstallOutcome.Declined;
+        if (outcome == InstallOutcome.Restarted)
+        {
+            return true;
+        }
+
+        if (outcome == InstallOutcome.Installed)
         {
             if (!exists && opened.Length == 0)
             {
@@ -182,6 +209,7 @@ internal sealed class WriteTracker : IDisposable
             return true;
         }
 
+        _synchronous.OnUntracked(call.Process, open.Flags);
         file?.AddWriter(truncates ? 0 : open.Flags, isStreamAtEnd: false);
         if (file is { HasAppender: true })
         {
@@ -222,7 +250,7 @@ internal sealed class WriteTracker : IDisposable
         if (path.Status.LinkCount == 1)
         {
             _files.Forget(path.Status.Identity);
-            _mapped.Forget(path.Status.Identity);
+            _synced.Forget(path.Status.Identity);
         }
 
         if (_roots.Contains(path.Real))
@@ -238,7 +266,10 @@ internal sealed class WriteTracker : IDisposable
     internal void OnRename(CallerPath from, CallerPath to)
     {
         OnReplace(to);
-        _mapped.OnRename(from.Real, to.Real);
+        OnNewName(from.Status.Identity, from, to);
+
+        // RENAME_EXCHANGE also moves the target.
+        OnNewName(to.Status.Identity, to, from);
         if (_roots.IsReplicated(from.Real))
         {
             _running.Begin();
@@ -249,7 +280,18 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
-    private static ByteRange RangeOf(ulong offset, ulong length) => unchecked(ByteRange.Of((long)offset, (long)length));
+    /// <summary>Records that a file or directory gets a new name, by a link or a rename.</summary>
+    internal void OnNewName(FileIdentity file, CallerPath from, CallerPath to)
+    {
+        if (_roots.IsReplicated(to.Real) && !_roots.IsReplicated(from.Real))
+        {
+            _synchronous.OnIncoming(file, from.Real);
+        }
+    }
+
+    // The kernel still executes a replicated sync, so that the application gets the errors of its own call and disk.
+    private void RespondToSync(ulong call, bool isReplicated) =>
+        _ = isReplicated ? _listener.Continue(call) : _listener.Finish(call, Linux.InputOutput);
 
     private void Release()
     {
@@ -288,6 +330,11 @@ internal sealed class WriteTracker : IDisposable
         }
 
         Examined = (descriptor, status);
+        if (_synchronous.TryRestart(call, status))
+        {
+            return true;
+        }
+
         if (FindFile(call.Process, descriptor, status) is not { } file)
         {
             return false;
@@ -312,18 +359,13 @@ internal sealed class WriteTracker : IDisposable
                 Resize(file, status, 0);
                 break;
             case SystemCall.Map when (call.Argument2 & Writable) != 0:
-                _mapped.OnMap(call.Process, descriptor, status, file);
+                _synced.OnMap(call.Process, file);
                 _running.Begin(file);
                 break;
-            case SystemCall.Flush or SystemCall.FlushData when file.IsMapped:
-                file.Ranges.Add(ByteRange.StartingAt(0));
+            case SystemCall.Map:
+                file.HasReadOnlyMapping = true;
                 break;
-            case SystemCall.FlushRange when file.IsMapped || file.IsUntracked:
-                // A length of 0 means the rest of the file (sync_file_range(2)).
-                ulong length = call.Argument2 == 0 ? long.MaxValue : call.Argument2;
-                _mapped.SyncFile(call.Process, descriptor, status, RangeOf(call.Argument1, length));
-                break;
-            case SystemCall.Map or SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
+            case SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
                 break;
             case var _ when !_writes.TryAdmit(call, descriptor, status, file):
                 _held.Enqueue(call);
@@ -367,7 +409,7 @@ internal sealed class WriteTracker : IDisposable
                 Resize(file, status, ulong.MaxValue);
                 break;
             case 0x3 or 0x11:
-                _running.Begin(file, RangeOf(call.Argument2, call.Argument3));
+                _running.Begin(file, ByteRange.OfArguments(call.Argument2, call.Argument3));
                 break;
             default:
                 Resize(file, status, call.Argument2);
@@ -379,10 +421,13 @@ internal sealed class WriteTracker : IDisposable
     {
         bool hasTarget = (SystemCall)call.Number is SystemCall.Duplicate2 or SystemCall.Duplicate3;
         int target = hasTarget ? unchecked((int)call.Argument1) : -1;
-        if (!hasTarget && _opener.TryDuplicateTracked(call, status.Identity))
+        switch (hasTarget ? InstallOutcome.Declined : _opener.DuplicateTracked(call, status.Identity))
         {
-            file.Writers.OnDuplicate(descriptor, _opener.LastInstalled);
-            return true;
+            case InstallOutcome.Installed:
+                file.Writers.OnDuplicate(descriptor, _opener.LastInstalled);
+                return true;
+            case InstallOutcome.Restarted:
+                return true;
         }
 
         if (hasTarget)
@@ -393,6 +438,7 @@ internal sealed class WriteTracker : IDisposable
         if (!TrackedDescriptors.ReportsAllWrites(target))
         {
             ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
+            _synchronous.OnUntracked(call.Process, flags);
             file.AddWriter(flags, TrackedDescriptors.IsStream(target) && position >= status.Length);
             Watch(call.Process, descriptor, status, file);
             _running.Begin(file);

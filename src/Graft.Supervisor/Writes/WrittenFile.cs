@@ -55,6 +55,9 @@ internal sealed class WrittenFile(FileIdentity identity)
     /// <summary>Whether the file has ever had a writable shared mapping.</summary>
     internal bool IsMapped { get; set; }
 
+    /// <summary>Whether the file has had a shared mapping that <c>mprotect</c> could make writable.</summary>
+    internal bool HasReadOnlyMapping { get; set; }
+
     /// <summary>The thread that last mapped the file, or 0 once that mapping is known to be gone.</summary>
     internal int Mapper { get; set; }
 

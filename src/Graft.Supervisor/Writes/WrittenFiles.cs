@@ -22,6 +22,8 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
     private bool _hasEvicted;
     private long _nextSearch;
 
+    internal IEnumerable<WrittenFile> All => _files.Values;
+
     internal WrittenFile? Find(FileIdentity file) => _files.GetValueOrDefault(file);
 
     /// <summary>Returns the record of a file that a call is about to change.</summary>

@@ -227,6 +227,8 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
 
     void IFileHints.Add(FileHint hint, int process, TreePath path) => _hints.Add(hint);
 
+    void IFileHints.AddSynced(ulong inode) => _hints.Add(FileHint.Synced);
+
     void IRunControl.Foreign(string path, string reason) => _events.Add($"foreign {path}: {reason}");
 
     void IRunControl.Fail(string reason) => _events.Add($"failed: {reason}");

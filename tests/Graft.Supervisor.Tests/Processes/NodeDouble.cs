@@ -164,6 +164,11 @@ internal sealed class NodeDouble : IDisposable
         }
     }
 
+    internal int Barriers { get; private set; }
+
+    /// <summary>The inode numbers of the reported syncs.</summary>
+    internal ConcurrentQueue<ulong> Synced { get; } = [];
+
     internal int HeldBarriers => _heldBarriers?.Count ?? 0;
 
     /// <summary>If set, commits are rejected and discarded, and barriers fail.</summary>
@@ -359,6 +364,7 @@ internal sealed class NodeDouble : IDisposable
 
             lock (_lock)
             {
+                Barriers += message.Kind == (byte)SupervisorMessage.Barrier ? 1 : 0;
                 Take(message, body);
             }
         }
@@ -386,6 +392,9 @@ internal sealed class NodeDouble : IDisposable
             case SupervisorMessage.Failed or SupervisorMessage.Foreign:
                 Failure ??= Encoding.UTF8.GetString(body).Split('\0')[^1];
                 TrySend(NodeMessage.Lease, false, 0);
+                break;
+            case SupervisorMessage.Synced:
+                Synced.Enqueue(message.Number);
                 break;
             case SupervisorMessage.Log:
                 Log.Add(Encoding.UTF8.GetString(body));

@@ -105,11 +105,20 @@ public sealed class WriteTrackingTests : IDisposable
             Assert.Contains((HintKind.Synced, "data/old"), _node.Hints.Skip(before));
         }
 
-        Assert.Equal(
-            "0-",
-            Written("libc.munmap(P(m), L(65536)); os.rename('data/old', 'data/b'); libc.syncfs(-1)", "b")
-        );
-        Assert.Equal((HintKind.Synced, "data/b"), _node.Hints[^1]);
+        Run("os.link('data/old', 'data/a'); os.unlink('data/old')");
+        _node.Synced.Clear();
+        Assert.Equal("8192-12288", Written("libc.msync(P(m + 4096), L(10), 4)", "a"));
+        Assert.Equal("0-", Written("libc.munmap(P(m), L(65536)); os.rename('data/a', 'data/b'); libc.syncfs(-1)", "b"));
+        Run($"assert [{string.Join(',', _node.Synced)}] == [os.fstat(f).st_ino] * 2");
+    }
+
+    [Fact]
+    public void A_sync_covers_a_mapping_that_was_made_writable_later()
+    {
+        Run("f = os.open('data/old', os.O_RDWR); libc.mmap.restype = P = ctypes.c_void_p; L = ctypes.c_long");
+        Run("m = libc.mmap(None, L(65536), 1, 1, f, L(0)); os.pwrite(f, b'x', 5); libc.mprotect(P(m), L(65536), 3)");
+
+        Assert.Equal("0-", Written("ctypes.memset(m + 4096, 1, 10); os.fsync(f)"));
     }
 
     [Fact]

@@ -1,0 +1,79 @@
+namespace Graft.Supervisor;
+
+/// <summary>The requests of ptrace(2). Only the tracer's thread may make them. They fail for a killed thread.</summary>
+internal static unsafe class Tracee
+{
+    private enum Request
+    {
+        Continue = 7,
+        GetRegisters = 12,
+        SetRegisters = 13,
+        ContinueToCall = 24,
+        GetEventMessage = 0x4201,
+        GetSignal = 0x4202,
+        Seize = 0x4206,
+        Listen = 0x4208,
+        GetSignalMask = 0x420A,
+        SetSignalMask = 0x420B,
+    }
+
+    /// <summary>
+    /// Traces a process and all of its future threads and descendants, which are killed if the supervisor dies. Returns
+    /// 0 or an errno value.
+    /// </summary>
+    internal static int Attach(int process)
+    {
+        // PTRACE_O_TRACESYSGOOD, TRACEFORK, TRACEVFORK, TRACECLONE and TRACEEXEC; PTRACE_O_EXITKILL.
+        const int Events = 0x1F;
+        const int KillOnExit = 0x100000;
+        return Trace(Request.Seize, process, 0, Events | KillOnExit) ? 0 : Linux.Error;
+    }
+
+    internal static void Continue(int thread, int signal, bool stopsAtCalls) =>
+        Trace(stopsAtCalls ? Request.ContinueToCall : Request.Continue, thread, 0, signal);
+
+    /// <summary>Leaves a thread stopped until <c>SIGCONT</c> ("Group-stop" in ptrace(2)).</summary>
+    internal static void Listen(int thread) => Trace(Request.Listen, thread, 0, 0);
+
+    /// <summary>Reads the registers. Returns false unless the thread has stopped in or after a system call.</summary>
+    internal static bool TryReadCall(int thread, out Registers registers)
+    {
+        Registers read = default;
+        bool isRead = Trace(Request.GetRegisters, thread, 0, (nint)(&read));
+        registers = read;
+        return isRead && read.IsInCall;
+    }
+
+    internal static void Write(int thread, Registers registers) =>
+        Trace(Request.SetRegisters, thread, 0, (nint)(&registers));
+
+    internal static int ReadEventMessage(int thread)
+    {
+        long message = 0;
+        Trace(Request.GetEventMessage, thread, 0, (nint)(&message));
+        return (int)message;
+    }
+
+    /// <summary>Sets the blocked signals, and returns the previous mask.</summary>
+    internal static ulong ExchangeSignalMask(int thread, ulong mask)
+    {
+        ulong before = 0;
+        Trace(Request.GetSignalMask, thread, sizeof(ulong), (nint)(&before));
+        Trace(Request.SetSignalMask, thread, sizeof(ulong), (nint)(&mask));
+        return before;
+    }
+
+    /// <summary>Returns whether the supervisor has sent the pending signal, according to si_code and si_pid.</summary>
+    internal static bool HasOwnSignal(int thread)
+    {
+        // In a nested PID namespace, the sender is 0 (send_signal_locked in kernel/signal.c).
+        const int SentToThread = -6;
+        int* signal = stackalloc int[32];
+        return Trace(Request.GetSignal, thread, 0, (nint)signal)
+            && signal[2] == SentToThread
+            && (signal[4] == Environment.ProcessId || signal[4] == 0);
+    }
+
+    private static bool Trace(Request request, int thread, nint address, nint data) =>
+        Linux.Call(SystemCall.Trace, (nint)request, thread, address, data) == 0;
+}

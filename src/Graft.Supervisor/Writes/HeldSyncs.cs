@@ -1,0 +1,54 @@
+namespace Graft.Supervisor;
+
+/// <summary>Holds each sync until its barrier is decided. The node serves concurrent barriers with one round.</summary>
+/// <param name="sendBarrier">Requests a barrier, and returns the number of its decision.</param>
+/// <param name="respond">Lets the call with this ID continue if the second argument is true, or else fails it.</param>
+/// <param name="time">The clock.</param>
+internal sealed class HeldSyncs(Func<ulong> sendBarrier, Action<ulong, bool> respond, TimeProvider time)
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<ulong, Notification> _waiting = [];
+    private readonly Queue<(Notification Call, long RefusedAt)> _refused = [];
+
+    internal IEnumerable<Notification> Calls => _waiting.Values.Concat(_refused.Select(static each => each.Call));
+
+    internal void Hold(in Notification call)
+    {
+        _waiting[sendBarrier()] = call;
+        if (Planted.SyncReturnsEarly)
+        {
+            respond(call.Id, true);
+        }
+    }
+
+    /// <summary>Handles a decision. Returns false if it isn't for a sync.</summary>
+    internal bool Decide(ulong number, bool isReplicated)
+    {
+        if (!_waiting.Remove(number, out Notification call))
+        {
+            return false;
+        }
+
+        // sync(2) has no way to report a failure, so it must not return.
+        if (!isReplicated && (SystemCall)call.Number == SystemCall.FlushAll)
+        {
+            _refused.Enqueue((call, time.GetTimestamp()));
+        }
+        else
+        {
+            respond(call.Id, isReplicated);
+        }
+
+        return true;
+    }
+
+    /// <summary>Requests new barriers for the calls that can't fail.</summary>
+    internal void Poll()
+    {
+        while (_refused.Count > 0 && time.GetElapsedTime(_refused.Peek().RefusedAt) >= RetryPause)
+        {
+            Hold(_refused.Dequeue().Call);
+        }
+    }
+}

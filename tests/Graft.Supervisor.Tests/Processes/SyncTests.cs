@@ -1,0 +1,147 @@
+namespace Graft.Supervisor.Tests;
+
+/// <summary>Tests which requests for durability wait for replication.</summary>
+[Trait("Tier", "All")]
+public sealed class SyncTests : IDisposable
+{
+    // Executes each line of input in a new process, and prints its outcome.
+    private const string Interpreter = """
+        import ctypes, errno, mmap, resource, signal, sqlite3, subprocess, sys, threading
+        from concurrent.futures import ThreadPoolExecutor as Pool
+        from os import *
+        libc, L = ctypes.CDLL(None, use_errno=True), ctypes.c_long
+        def check(result):
+            if result < 0: raise OSError(ctypes.get_errno(), "")
+        def new(path, flags=0):
+            f = open(path, O_RDWR | O_CREAT | flags); ftruncate(f, 4096); return f
+        def adopt(f): check(libc.linkat(-100, b"/proc/self/fd/%d" % f, -100, b"data/%d" % getpid(), 0x400)); return f
+        def nameless(path): f = adopt(new(path)); unlink(path); return f
+        def shell(line):
+            if b"Input/output" in subprocess.run(line, shell=True, capture_output=True).stderr: raise OSError(5, "")
+        environ["LC_ALL"] = "C"
+        for line in sys.stdin:
+            if fork() == 0:
+                try: exec(line); outcome = "ok"
+                except OSError as error: outcome = errno.errorcode[error.errno]
+                except Exception as error: outcome = repr(error)
+                print(outcome, flush=True); _exit(0)
+            wait()
+        """;
+
+    private static readonly string[] Replicated =
+    [
+        "fsync(new('data/a'))",
+        "fdatasync(open('data/a', O_RDONLY))",
+        "fsync(open('data', O_RDONLY))",
+        "mmap.mmap(new('data/a'), 0).flush()",
+        "check(libc.sync_file_range(new('data/a'), L(0), L(0), 7))",
+        "check(libc.syncfs(open('/proc', O_RDONLY)))",
+        "fsync(nameless('first'))",
+        "fsync(adopt(new('second')))",
+        "mmap.mmap(nameless('data/first'), 0).flush()",
+        "mmap.mmap(nameless('first'), 0).flush()",
+        "assert pwritev(dup2(new('data/a'), 9), [b'abc'], 0, RWF_DSYNC) == 3",
+        "assert write(new('data/a', O_SYNC | O_APPEND), b'four') == 4",
+        "assert Pool().submit(lambda: pwrite(new(f'data/{getpid()}', O_DSYNC), b'abc', 7)).result() == 3",
+        "assert writev(dup(new('data/a', O_DSYNC)), [b'a', b'b']) == 2",
+        "assert sendfile(new('data/a', O_DSYNC), new('source'), 0, 5) == 5",
+        "assert copy_file_range(new('source'), new('data/a', O_DSYNC), 5) == 5",
+        "r, w = pipe(); write(w, b'ab'); assert splice(r, new('data/a', O_DSYNC), 2) == 2",
+        // The filter doesn't intercept the remaining writes.
+        "p = Pool(1); p.submit(int).result(); p.submit(write, dup2(new('data/a', O_DSYNC), 9), b'x').result()",
+        "resource.setrlimit(resource.RLIMIT_NOFILE, (99, 99)); "
+            + "Pool().submit(write, new('data/a', O_SYNC), b'x').result()",
+        "write(adopt(open('data', O_TMPFILE | O_WRONLY | O_DSYNC)), b'x')",
+        "f = new('draft', O_DSYNC); rename('draft', 'data/b'); write(f, b'x')",
+        "mkdir('d'); f = new('d/a', O_DSYNC); rename('d', f'data/{getpid()}'); write(f, b'x')",
+        "shell('dd if=source of=data/a count=1 oflag=dsync')",
+        "dup2(new('data/a', O_DSYNC), 0); shell('/bin/echo inherited >&0')",
+    ];
+
+    private readonly ProgramFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Every_request_for_durability_returns_the_outcome_of_its_barrier()
+    {
+        using NodeDouble node = Start();
+        foreach (string line in Replicated)
+        {
+            node.IsRefusing = true;
+            Assert.Equal((line, "EIO"), (line, node.Ask(line)));
+            node.IsRefusing = false;
+            Assert.Equal((line, "ok"), (line, node.Ask(line)));
+        }
+    }
+
+    [Fact]
+    public void Concurrent_syncs_wait_together_and_a_synchronous_write_precedes_its_barrier()
+    {
+        using NodeDouble node = Start();
+        node.HoldBarriers(true);
+
+        node.Type("list(Pool(3).map(write, [new('data/a', O_DSYNC | O_APPEND)] * 3, [b'x'] * 3))");
+        node.WaitFor(() => node.HeldBarriers == 3);
+        node.Request(NodeMessage.Pause);
+        node.Request(NodeMessage.Pause);
+        node.Send(NodeMessage.Resume, 0, 0);
+
+        Assert.Equal((4099, ""), (new FileInfo(Path.Join(_folder.Folder, "data/a")).Length, node.Output));
+        node.HoldBarriers(false);
+        node.WaitFor(() => node.Output == "ok\n");
+    }
+
+    [Fact]
+    public void Signals_neither_repeat_a_synchronous_write_nor_let_it_skip_its_barrier()
+    {
+        using NodeDouble node = Start();
+
+        string outcome = node.Ask(
+            "signal.signal(signal.SIGALRM, lambda *_: 0); signal.setitimer(0, 0.001, 0.001); "
+                + "f = new('data/a', O_DSYNC | O_APPEND); assert all(libc.write(f, b'x', 1) == 1 for _ in range(100)); "
+                + "assert fstat(f).st_size == 4196 and not signal.pthread_sigmask(0, [])"
+        );
+
+        Assert.Equal("ok", outcome);
+        Assert.InRange(node.Barriers, 100, int.MaxValue);
+    }
+
+    [Fact]
+    public void Unreplicated_files_and_commits_request_no_barrier()
+    {
+        const string Connect = "c = sqlite3.connect('data/a.db'); c.executescript";
+        using NodeDouble node = Start();
+        string[] lines =
+        [
+            "fsync(new('other')); fsync(new('data/a.log')); fsync(open('.', O_RDONLY))",
+            "mkdir('data/cache'); fsync(open('data/cache', O_RDONLY))",
+            "mmap.mmap(new('other'), 0).flush(); mmap.mmap(-1, 1).flush()",
+            "write(new('data/a.log', O_SYNC), b'x'); pwritev(new('other'), [b'x'], 0, RWF_SYNC)",
+            "f = new('data/a'); write(f, b'x'); libc.sync_file_range(f, L(0), L(0), 2); unlink('data/a'); fsync(f)",
+            $"{Connect}('create table t as select 1; pragma journal_mode=wal; insert into t values(2)')",
+        ];
+
+        Assert.All(lines, line => Assert.Equal(("ok", 0), (node.Ask(line), node.Barriers)));
+
+        // The application's own sync of the directory can follow SQLite's sync of the WAL too.
+        node.Ask($"{Connect}('insert into t values(3);' * 2); mkdir('data/d'); fsync(open('data', O_RDONLY))");
+        Assert.Equal(1, node.Barriers);
+    }
+
+    private NodeDouble Start()
+    {
+        Directory.CreateDirectory(Path.Join(_folder.Folder, "data"));
+        _folder.Options =
+        [
+            "--files",
+            $"data={_folder.Folder}/data",
+            "--track-writes",
+            "--exclude",
+            "*.log",
+            "--exclude",
+            "cache/",
+        ];
+        return _folder.StartWith([], "python3", "-B", "-c", Interpreter);
+    }
+}
