@@ -304,7 +304,7 @@ internal sealed partial class KillTable
         : arguments.IsDisk || arguments.IsRollout ? ["src/Graft/Planted.cs"]
         : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
-        : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs"]
+        : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs", "src/Graft.Supervisor/Planted.Files.cs"]
         : ["src/Graft.Consensus/Planted.cs"];
 
     private static string Text(IFormattable value) => value.ToString(null, CultureInfo.InvariantCulture);

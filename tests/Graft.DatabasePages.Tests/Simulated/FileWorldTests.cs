@@ -12,15 +12,18 @@ public sealed class FileWorldTests
     {
         int seeds = TestTier.Size(3, 15, 1000);
         long commits = 0;
+        long syncs = 0;
         for (int seed = 1; seed <= seeds; seed++)
         {
             var world = new FileWorld((ulong)seed);
             Exception? failure = await Record.ExceptionAsync(world.RunAsync);
             Assert.True(failure is null, $"seed {seed}\n{world.Options}\n{failure}");
             commits += world.Commits;
+            syncs += world.Syncs;
         }
 
         Assert.True(commits > 20 * seeds, $"{commits} commits");
+        Assert.True(syncs > seeds, $"{syncs} syncs");
     }
 
     [Theory]

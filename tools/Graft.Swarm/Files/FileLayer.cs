@@ -7,6 +7,7 @@ internal sealed class FileLayer : SeedLayer
 {
     private long _steps;
     private long _commits;
+    private long _syncs;
 
     internal override string EventName => "steps";
 
@@ -24,7 +25,7 @@ internal sealed class FileLayer : SeedLayer
             ? run.Exception?.InnerException
             : new InvalidOperationException("The simulation has left its thread.");
         return new SeedOutcome(seed, world.Options, world.Digest, failure?.Message, failure?.StackTrace, () =>
-            (_steps, _commits) = (_steps + world.Steps, _commits + world.Commits)
+            (_steps, _commits, _syncs) = (_steps + world.Steps, _commits + world.Commits, _syncs + world.Syncs)
         );
     }
 
@@ -35,7 +36,7 @@ internal sealed class FileLayer : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_steps} steps, {_commits} commits confirmed; {seconds:0.0} s"
+                $"{_steps} steps, {_commits} commits and {_syncs} syncs confirmed; {seconds:0.0} s"
             )
         );
 
@@ -46,6 +47,7 @@ internal sealed class FileLayer : SeedLayer
             ["seeds"] = seeds,
             ["events"] = _steps,
             ["commits"] = _commits,
+            ["syncs"] = _syncs,
             ["seconds"] = seconds,
             ["failures"] = failures,
         };

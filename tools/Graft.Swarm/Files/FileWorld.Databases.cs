@@ -72,7 +72,7 @@ internal sealed partial class FileWorld
             }
 
             Note($"early hint {message.Hint} {message.Path}");
-            run.Sync.Add(message.Hint, message.Number, TreePath.Of(message.Path));
+            run.Deliver(message);
         }
 
         commits.ForEach(run.Application.Messages.Enqueue);

@@ -73,6 +73,9 @@ internal sealed partial class FileWorld
     /// <summary>The number of commits that passed their barrier.</summary>
     internal long Commits { get; private set; }
 
+    /// <inheritdoc cref="ModelSyncs.Confirmed"/>
+    internal long Syncs { get; private set; }
+
     private bool HasFaults => _refusals > 0 || _commandsUntilCrash <= 0;
 
     /// <summary>Runs the simulation, which never leaves the calling thread.</summary>
@@ -158,6 +161,7 @@ internal sealed partial class FileWorld
 
         // The node processes all of the supervisor's messages before a run ends.
         await WorkAsync(_run, isDue: false);
+        Syncs += _run.Syncs.Confirmed;
         (active.Files.Interleave, _run) = (null, null);
         application.Exit();
         bool isClean = _commandsUntilCrash == int.MaxValue;
@@ -228,7 +232,11 @@ internal sealed partial class FileWorld
 
     private async Task WorkAsync(ActiveRun run, bool isDue)
     {
-        for (; isDue || run.Waiting is not null || run.Application.Messages.Count > 0; isDue = false)
+        for (
+            ;
+            isDue || run.Waiting is not null || run.Syncs.IsWaiting || run.Application.Messages.Count > 0;
+            isDue = false
+        )
         {
             Note("work");
             run.Rounds++;
@@ -277,7 +285,7 @@ internal sealed partial class FileWorld
             else
             {
                 Note($"hint {message.Hint} {message.Path}");
-                run.Sync.Add(message.Hint, message.Number, TreePath.Of(message.Path));
+                run.Deliver(message);
             }
         }
 
@@ -287,6 +295,7 @@ internal sealed partial class FileWorld
     // Returns false while a commit is waiting.
     private bool Decide(ActiveRun run)
     {
+        _callsAtDecision = run.Syncs.Decide(HasFaults) ? _calls : _callsAtDecision;
         if (run.Waiting is not ({ IsCompleted: true } barrier, var state, var outcome))
         {
             return run.Waiting is null && run.Commits is [] or [.., { IsCompleted: true }];
@@ -433,6 +442,8 @@ internal sealed partial class FileWorld
     {
         internal ModelSupervisor Supervisor { get; } = new(Machine.Files);
 
+        internal ModelSyncs Syncs { get; } = new(Sync, Application.History, Machine.Context!.Time);
+
         /// <summary>The commit that is waiting for its barrier.</summary>
         internal (Task<string?> Barrier, int State, TaskCompletionSource<string?> Outcome)? Waiting { get; set; }
 
@@ -441,5 +452,19 @@ internal sealed partial class FileWorld
 
         /// <summary>The number of rounds in the current turn.</summary>
         internal int Rounds { get; set; }
+
+        /// <summary>Handles a hint or a sync. A sync has no path, as if the file's first name were gone.</summary>
+        internal void Deliver(ModelMessage message)
+        {
+            if (message.SyncedState is { } state)
+            {
+                Sync.AddSynced((ulong)message.Number);
+                Syncs.Begin(state);
+            }
+            else
+            {
+                Sync.Add(message.Hint, message.Number, TreePath.Of(message.Path));
+            }
+        }
     }
 }

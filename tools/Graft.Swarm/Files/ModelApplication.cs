@@ -246,11 +246,23 @@ internal sealed partial class ModelApplication
 
     private void Sync(ModelInode file)
     {
-        if (!file.IsDeleted)
+        if (file.IsDeleted)
         {
-            _note($"fsync {file.Path}");
-            Hint(FileHint.Synced, file.Path);
+            return;
         }
+
+        _files.EndCall();
+        if (file is { IsSqlite: false, Data.Length: > 0 } && _random.Chance(500))
+        {
+            _note($"write to a mapping of {file.Path}");
+            _files.WriteMapped(file, _random.Next(0, file.Data.Length - 1));
+        }
+
+        _note($"sync {file.Path}");
+        History.Record();
+        Messages.Enqueue(
+            new ModelMessage(FileHint.Synced, file.Path) { Number = (int)file.Number, SyncedState = History.Now }
+        );
     }
 
     private void ForkOrExecute()

@@ -169,6 +169,14 @@ internal sealed class ModelFileSystem : ILocalTree
         Notify(FileEventKind.Modified, file);
     }
 
+    /// <summary>Changes a byte through a mapping, which causes no event and may keep the modification time.</summary>
+    internal void WriteMapped(ModelInode file, int offset)
+    {
+        (file.Data, file.ChangedNs) = ([.. file.Data], _clock.FileTimeNs);
+        file.Data[offset] ^= 0xFF;
+        file.Written?.Add((offset, offset + 1));
+    }
+
     internal void SetAttributes(ModelInode inode, EntryAttributes attributes)
     {
         (inode.Attributes, inode.ChangedNs) = (attributes, _clock.FileTimeNs);

@@ -9,6 +9,9 @@ namespace Graft.Swarm;
 /// <param name="Transaction">The pages, unless the commit's database is outside the directory.</param>
 internal sealed record ModelMessage(FileHint Hint, string Path, int? State = null, ModelTransaction? Transaction = null)
 {
-    /// <summary>The process of a hint, or the inode number for a link.</summary>
+    /// <summary>The process of a hint, or the inode number for a link or a sync.</summary>
     internal int Number { get; init; } = 100;
+
+    /// <summary>The state in which a sync began, or null for any other message.</summary>
+    internal int? SyncedState { get; init; }
 }
