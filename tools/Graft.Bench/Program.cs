@@ -29,5 +29,6 @@ return args switch
         bool.Parse(reconnects),
         port
     ),
+    [FileWriter.Verb, string path, string method, string port] => FileWriter.Append(path, method, port),
     _ => BenchCommand.Run(args),
 };

@@ -2,16 +2,20 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using Graft.NodeProcess;
 using Graft.Sqlite;
 
 namespace Graft.Bench.Programs;
 
-/// <summary>An application that is unaware of Graft. It inserts rows into a SQLite file, one per transaction.</summary>
+/// <summary>An application that is unaware of Graft. It commits rows to SQLite, or appends to a file.</summary>
 internal static class FileWriter
 {
     /// <summary>The first command line argument, which selects this program.</summary>
     internal const string Verb = "file-writer";
+
+    internal const string Fsync = "fsync";
+    internal const string SynchronousOpen = "O_SYNC";
 
     /// <summary>Executes each received <see cref="LoadOrder"/> until the connection closes.</summary>
     /// <param name="path">The database file.</param>
@@ -51,6 +55,25 @@ internal static class FileWriter
             using SqliteStatement insert = database.Prepare(InsertSql);
             Insert(insert, bytes);
         }
+    }
+
+    /// <summary>Appends durably to a file, with <see cref="Fsync"/> or <see cref="SynchronousOpen"/>.</summary>
+    internal static int Append(string path, string method, string port)
+    {
+        FileOptions options = method == SynchronousOpen ? FileOptions.WriteThrough : FileOptions.None;
+        using var file = new FileStream(
+            path,
+            FileMode.Append,
+            FileAccess.Write,
+            FileShare.Read,
+            bufferSize: 0,
+            options
+        );
+        return Serve(port, bytes =>
+        {
+            file.Write(RandomNumberGenerator.GetBytes(bytes));
+            file.Flush(flushToDisk: method == Fsync);
+        });
     }
 
     private static void Insert(SqliteStatement insert, int bytes)

@@ -21,13 +21,40 @@ internal sealed class ProgramCluster : IMeasuredCluster
 
     public TimeSpan Processor => new(_processes.Sum(static process => process.ProcessorTime.Ticks));
 
+    internal static string OwnBuild => PathOf("Graft.Cli.dll");
+
     /// <param name="synchronous">The value of SQLite's <c>synchronous</c> pragma.</param>
     /// <param name="isReplicated">Whether the application runs under <c>graft run</c>.</param>
     /// <param name="reconnects">Whether each transaction opens and closes its own SQLite connection.</param>
     internal static ClusterSide Side(string synchronous, bool isReplicated, bool reconnects = false) =>
         new(
             $"{(isReplicated ? "under graft run" : "standalone")}, {synchronous}{(reconnects ? ", reconnecting" : "")}",
-            (root, stop) => StartAsync(synchronous, isReplicated, reconnects, root, stop)
+            (root, stop) =>
+                StartAsync(
+                    [synchronous, reconnects.ToString()],
+                    isReplicated ? OwnBuild : null,
+                    usesFiles: false,
+                    root,
+                    stop
+                )
+        )
+        {
+            NeedsWarmUp = isReplicated,
+        };
+
+    /// <summary>Commits to a database in a <c>--files</c> directory, under the given Graft.Cli.dll.</summary>
+    internal static ClusterSide Committer(string build, bool reconnects) =>
+        new($"{(build == OwnBuild ? "this build" : "baseline")}{(reconnects ? ", reconnecting" : "")}", (root, stop) =>
+            StartAsync(["FULL", reconnects.ToString()], build, usesFiles: true, root, stop)
+        )
+        {
+            NeedsWarmUp = true,
+        };
+
+    /// <summary>Appends to an ordinary file with <see cref="FileWriter.Append"/>.</summary>
+    internal static ClusterSide Appender(string method, bool isReplicated) =>
+        new($"{(isReplicated ? "under graft run" : "standalone")}, {method}", (root, stop) =>
+            StartAsync([method], isReplicated ? OwnBuild : null, usesFiles: true, root, stop)
         )
         {
             NeedsWarmUp = isReplicated,
@@ -54,9 +81,9 @@ internal sealed class ProgramCluster : IMeasuredCluster
     }
 
     private static async Task<IMeasuredCluster> StartAsync(
-        string synchronous,
-        bool isReplicated,
-        bool reconnects,
+        string[] workload,
+        string? build,
+        bool usesFiles,
         string root,
         CancellationToken cancellation
     )
@@ -64,26 +91,18 @@ internal sealed class ProgramCluster : IMeasuredCluster
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         string port = ((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
-        string[] addresses = [.. FreePorts.Find(isReplicated ? Nodes : 1).Select(static each => $"127.0.0.1:{each}")];
+        string[] addresses = [.. FreePorts.Find(build is null ? 1 : Nodes).Select(static each => $"127.0.0.1:{each}")];
         var cluster = new ProgramCluster();
         try
         {
             foreach ((int at, string address) in addresses.Index())
             {
                 string home = Directory.CreateDirectory(Path.Join(root, $"machine{at}")).FullName;
-                string file = Path.Join(home, "bench.db");
-                string[] writer =
-                [
-                    PathOf("Graft.Bench.dll"),
-                    FileWriter.Verb,
-                    file,
-                    synchronous,
-                    reconnects.ToString(),
-                    port,
-                ];
+                string files = Directory.CreateDirectory(Path.Join(home, "files")).FullName;
+                string file = Path.Join(files, "bench.db");
+                string[] writer = [PathOf("Graft.Bench.dll"), FileWriter.Verb, file, .. workload, port];
                 string[] node =
                 [
-                    PathOf("Graft.Cli.dll"),
                     "run",
                     address,
                     "-c",
@@ -91,14 +110,16 @@ internal sealed class ProgramCluster : IMeasuredCluster
                     "--allow-anonymous",
                     "--data",
                     Path.Join(home, "data"),
-                    "--database",
-                    file,
+                    usesFiles ? "--files" : "--database",
+                    usesFiles ? files : file,
                     "--log-level",
                     "warn",
                     "--",
                     "dotnet",
                 ];
-                cluster._processes.Add(ServerChild.Start("dotnet", isReplicated ? [.. node, .. writer] : writer));
+                cluster._processes.Add(
+                    ServerChild.Start("dotnet", build is null ? writer : [build, .. node, .. writer])
+                );
             }
 
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

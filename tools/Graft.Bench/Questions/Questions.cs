@@ -12,6 +12,7 @@ internal static class Questions
         new("groups", "Throughput with 64 Raft groups", ClusterAnswers.GroupsAsync),
         new("sql", "SQL throughput", SqlAnswer.MeasureAsync),
         new("program", "Commit rate under graft run", ProgramAnswer.MeasureAsync),
+        new("sync", "Cost of a sync under graft run", SyncAnswer.MeasureAsync),
         new("failover", "Failover time", FailoverAnswer.MeasureAsync),
         new("catch-up", "Catch-up speed of a new node", CatchUpAnswer.MeasureAsync),
         new("start", "Startup time by database size", StartAnswer.MeasureAsync),

@@ -19,6 +19,9 @@ internal sealed record ReportArguments
     /// <summary>The systems of the embedded benchmark, starting with the baseline; null for the default list.</summary>
     internal IReadOnlyList<string>? Systems { get; private init; }
 
+    /// <summary>The Graft.Cli.dll that the program benchmark compares this build with, or null.</summary>
+    internal string? Baseline { get; private init; }
+
     internal static bool TryParse(
         ReadOnlySpan<string> args,
         out ReportArguments arguments,
@@ -26,7 +29,7 @@ internal sealed record ReportArguments
     )
     {
         // The results of a partial comparison or of a smoke run don't belong on the project's page.
-        bool isTrial = args.Contains("--systems") || args.Contains("--smoke");
+        bool isTrial = args.Contains("--systems") || args.Contains("--smoke") || args.Contains("--baseline");
         arguments = new ReportArguments
         {
             Page = !isTrial && File.Exists(ReportPage.Default) ? ReportPage.Default : null,
@@ -49,8 +52,11 @@ internal sealed record ReportArguments
                     arguments = arguments with { Page = next };
                     i++;
                     break;
-                case "--page":
-                    error = $"--page must be an existing file, but was '{next}'.";
+                case "--baseline" when File.Exists(next):
+                    arguments = arguments with { Baseline = Path.GetFullPath(args[++i]) };
+                    break;
+                case "--page" or "--baseline":
+                    error = $"{argument} must be an existing file, but was '{next}'.";
                     break;
                 case "--smoke":
                     arguments = arguments with { Pace = arguments.Pace with { IsSmoke = true } };

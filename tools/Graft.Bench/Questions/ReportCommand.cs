@@ -21,6 +21,7 @@ internal static class ReportCommand
               --print         only print the results. By default, each is also written to {ReportPage.Default}
                               as soon as it is available, and results from another machine are removed
               --page PATH     write the results to another page that has the same marker comments
+              --baseline DLL  makes the program benchmark compare this build with another Graft.Cli.dll. Implies --print
               --systems LIST  the systems that the embedded benchmark compares; the first is the baseline. Implies
                               --print. Default: {string.Join(',', EmbeddedSystems.Default)}
                               Also available: {string.Join(
