@@ -8,19 +8,20 @@ internal sealed unsafe class ProcessCalls(CallListener listener, RunProcesses pr
 {
     private const string TraceVariable = "GRAFT_RUN_TRACE";
 
-    private readonly bool _isTracing = Environment.GetEnvironmentVariable(TraceVariable) != "off";
     private readonly bool _canInspectAll = CallerStatus.OfSupervisor().CanInspectAll;
+
+    internal static bool IsTracing { get; } = Environment.GetEnvironmentVariable(TraceVariable) != "off";
 
     /// <summary>Traces a process that the supervisor has spawned, before the process executes its program.</summary>
     internal void Execute(in Notification call)
     {
-        int error = _isTracing ? processes.Trace(call.Process) : 0;
-        if (listener.Continue(call.Id) && (error != 0 || !_isTracing))
+        int error = IsTracing ? processes.Trace(call.Process) : 0;
+        if (listener.Continue(call.Id) && (error != 0 || !IsTracing))
         {
             refusals.Report(
                 "Graft isn't tracing the application, so a signal can make a file operation or a commit fail. "
                     + (
-                        _isTracing
+                        IsTracing
                             ? $"ptrace failed: {Linux.Describe(error)}. Allow ptrace for graft run."
                             : $"Remove {TraceVariable}=off when you have finished debugging."
                     )

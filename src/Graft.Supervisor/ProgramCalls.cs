@@ -73,7 +73,7 @@ internal sealed class ProgramCalls
             return;
         }
 
-        if (_tracker?.TryHandle(call) == true)
+        if (TryClose(call) || _tracker?.TryHandle(call) == true)
         {
             return;
         }
@@ -174,6 +174,22 @@ internal sealed class ProgramCalls
                 _listener.Continue(call.Id);
                 break;
         }
+    }
+
+    // A close changes no file, so it doesn't wait during a pause.
+    private bool TryClose(in Notification call)
+    {
+        if ((SystemCall)call.Number != SystemCall.Close)
+        {
+            return false;
+        }
+
+        bool isDatabase =
+            ProcessFolder.TryExamine(call.Process, unchecked((int)call.Argument0), out FileStatus file)
+            && _databases.TryFind(file.Identity, out int database, out _)
+            && _databases.IsPromoted(database);
+        _held.Close(call, isDatabase);
+        return true;
     }
 
     private void Write(in Notification call, int descriptor)

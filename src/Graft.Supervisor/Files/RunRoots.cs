@@ -40,6 +40,8 @@ internal sealed class RunRoots
 
     internal bool HasDirectories => _directories.Length > 0;
 
+    internal IEnumerable<byte[]> RealPaths => _directories.Select(static directory => directory.Real);
+
     /// <summary>Returns whether a path is a replicated directory or below one, even if the path is excluded.</summary>
     internal bool Contains(ReadOnlySpan<byte> realPath) => Find(realPath, out _) >= 0;
 

@@ -25,7 +25,8 @@ internal sealed unsafe class CallFilter
     /// intercepted, so that the new process can be traced from its first instruction.
     /// </param>
     /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
-    internal CallFilter(ulong spawnPath, bool tracksWrites)
+    /// <param name="isTraced">Whether a tracer is to repeat interrupted calls. Nothing else repeats a close.</param>
+    internal CallFilter(ulong spawnPath, bool tracksWrites, bool isTraced)
     {
         _tracksWrites = tracksWrites;
 
@@ -55,6 +56,11 @@ internal sealed unsafe class CallFilter
         {
             AddSyncs();
             AddStreams();
+        }
+
+        if (isTraced)
+        {
+            For(SystemCall.Close, AddClose);
         }
 
         For(SystemCall.Write, AddWrite);
@@ -287,6 +293,14 @@ internal sealed unsafe class CallFilter
         If(FrameHeader.Size, Allow);
         If(JournalField, Allow);
         AddIfWatched(0);
+    }
+
+    // For SpareDescriptors. The higher ranges would slow down programs that close every possible number.
+    private void AddClose()
+    {
+        LoadArgument(0);
+        NotifyIfIn([WatchedDescriptors.Ranges[0]]);
+        Return(Allow);
     }
 
     private void AddExecute(ulong spawnPath)

@@ -5,11 +5,18 @@ namespace Graft.Supervisor;
 
 /// <summary>Responds to suspended calls on database files, and opens those files on the application's behalf.</summary>
 /// <param name="listener">The source of the calls.</param>
+/// <param name="stops">Restarts calls.</param>
 /// <param name="injector">Reserves descriptor numbers.</param>
 /// <param name="report">Receives the explanation when a process can't be given a descriptor.</param>
-internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injector, Action<string> report) : IHeldCalls
+internal sealed unsafe class HeldCalls(
+    CallListener listener,
+    ThreadStops stops,
+    CallInjector injector,
+    Action<string> report
+) : IHeldCalls
 {
     private const int AccessMode = 3;
+    private const int AnyFree = -1;
 
     private readonly CallerStatus _own = CallerStatus.OfSupervisor();
     private readonly CallerStatus _caller = new();
@@ -17,9 +24,12 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
     private readonly BitArray _issued = new(WatchedDescriptors.End);
     private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
     private readonly OpenFileLimits _limits = new();
+    private readonly SpareDescriptors _spares = new(listener, stops);
+    private readonly HashSet<(int Process, int Number)> _targets = [];
 
-    // The process that last received each watched number, until the first sync of that number.
-    private readonly Dictionary<int, int> _unsynced = [];
+    // The descriptors of WALs and journals, until their first sync.
+    private readonly HashSet<(int Process, int Descriptor)> _unsynced = [];
+    private int _pruneAt;
 
     /// <summary>
     /// Whether main files get odd numbers if possible, and sidecars even ones. The filter then intercepts every write
@@ -58,7 +68,13 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
         path.CopyTo(_path);
         _path[path.Length] = 0;
         file = default;
-        int source = _caller.TryRead(call.Process) ? OpenAsCaller(flags, call.Mode) : -Linux.InputOutput;
+        bool isAlive = _caller.TryRead(call.Process);
+        if ((isAlive && isWritable ? FindWatched(call) : 0) is not { } target)
+        {
+            return false;
+        }
+
+        int source = isAlive ? OpenAsCaller(flags, call.Mode) : -Linux.InputOutput;
         int error = -source;
         if (source >= 0)
         {
@@ -69,7 +85,7 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
             }
 
             error = isWritable
-                ? ReturnWatched(call, source, path)
+                ? ReturnWatched(call, source, target, path)
                 : listener.AddDescriptor(call.Id, source, 0, call.Flags, isResponse: true);
             Linux.Call(SystemCall.Close, source);
         }
@@ -85,16 +101,53 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
     /// <summary>
     /// Must precede <see cref="TryOpenWatched"/>. Returns true if the open will arrive again, with a reserved number.
     /// </summary>
-    internal bool TryReserveWatched(Notification call, FileRole role) =>
-        role != FileRole.Shared
-        && FindReserved(call.Process) is null
-        && _caller.TryRead(call.Process)
-        && !IsCallerAlone
-        && TryReserve(call, attempt => WatchedDescriptors.FindFree(call.Process, PrefersOdd(role), attempt));
+    internal bool TryReserveWatched(Notification call, FileRole role)
+    {
+        if (role == FileRole.Shared)
+        {
+            return false;
+        }
+
+        var choice = new DescriptorReservation.Choice(IsWatched: true, isExcluded =>
+            WatchedDescriptors.FindFree(call.Process, PrefersOdd(role), isExcluded)
+        );
+        switch (injector.Find(call.Process))
+        {
+            case DescriptorReservation { IsWatched: true }:
+                return false;
+            case DescriptorReservation reservation:
+                // The path led to an ordinary file when the call first arrived.
+                reservation.Restart(listener, call.Id, choice);
+                return true;
+            default:
+                return _caller.TryRead(call.Process)
+                    && !IsCallerAlone
+                    && _spares.Find(_caller.Process, call.Process, PrefersOdd(role)) is null
+                    && TryReserve(call, choice);
+        }
+    }
+
+    /// <summary>Responds to a close of a watched number, which may become a spare if it is a database's.</summary>
+    internal void Close(in Notification call, bool isDatabase)
+    {
+        int number = unchecked((int)call.Argument0);
+        if (WasIssued(number) && _caller.TryRead(call.Process))
+        {
+            _spares.Forget(_caller.Process, number);
+            _unsynced.Remove((_caller.Process, number));
+            bool needsSpare = isDatabase && !IsCallerAlone && _caller.Tracer == stops.Tracer;
+            if (needsSpare && _spares.TryKeep(call, _caller.Process, number))
+            {
+                return;
+            }
+        }
+
+        listener.Continue(call.Id);
+    }
 
     /// <summary>Records a sync of a watched descriptor, and returns true if it is known to be the first.</summary>
     internal bool TakeFirstSync(int thread, int descriptor) =>
-        _unsynced.Remove(descriptor, out int process) && ProcessFolder.HasThread(process, thread);
+        _unsynced.Count > 0 && _caller.TryRead(thread) && _unsynced.Remove((_caller.Process, descriptor));
 
     /// <summary>Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>.</summary>
     internal InstallOutcome OpenTracked(
@@ -226,9 +279,9 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
     }
 
     // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
-    private int ReturnWatched(in HeldCall call, int source, ReadOnlySpan<byte> path)
+    private int ReturnWatched(in HeldCall call, int source, int target, ReadOnlySpan<byte> path)
     {
-        int error = InstallWatched(call, source);
+        int error = InstallWatched(call, source, target);
         if (error != Linux.BadDescriptor)
         {
             return error;
@@ -246,16 +299,42 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
         return Linux.TooManyFiles;
     }
 
-    private int InstallWatched(in HeldCall call, int source)
+    // Returns null if the call will arrive again, because its spare is no longer available.
+    private int? FindWatched(in HeldCall call)
     {
+        bool? isOdd = PrefersOdd(call.Role);
+        if ((FindReserved(call.Process) ?? _spares.Find(_caller.Process, call.Process, isOdd)) is { } occupied)
+        {
+            return occupied;
+        }
+
         // Without the tracer nothing can reserve a number, and the application couldn't use its databases at all.
-        int target = FindReserved(call.Process) ?? WatchedDescriptors.FindFree(call.Process, PrefersOdd(call.Role), 0);
+        return IsCallerAlone || !stops.TryRestart(listener, new Notification { Id = call.Id, Process = call.Process })
+            ? AnyFree
+            : null;
+    }
+
+    private int InstallWatched(in HeldCall call, int source, int target)
+    {
+        target = target == AnyFree ? WatchedDescriptors.FindFree(call.Process, PrefersOdd(call.Role)) : target;
         if (!WatchedDescriptors.Contains(target))
         {
             return Linux.BadDescriptor;
         }
 
-        (_issued[target], _unsynced[target]) = (true, _caller.Process);
+        if (_unsynced.Count > _pruneAt)
+        {
+            _unsynced.RemoveWhere(static each => WatchedDescriptors.IsFree(each.Process, each.Descriptor));
+            _pruneAt = (2 * _unsynced.Count) + 64;
+        }
+
+        if (call.Role != FileRole.Main)
+        {
+            _unsynced.Add((_caller.Process, target));
+        }
+
+        _issued[target] = true;
+        _spares.Forget(_caller.Process, target);
         return Install(call, source, target);
     }
 
@@ -263,8 +342,12 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
 
     private int? FindReserved(int thread) => (injector.Find(thread) as DescriptorReservation)?.Number;
 
-    private bool TryReserve(in Notification call, Func<int, int> choose) =>
-        injector.TryRequest(listener, call, new DescriptorReservation(call.Process, _caller.Process, _limits, choose));
+    private bool TryReserve(in Notification call, DescriptorReservation.Choice choice) =>
+        injector.TryRequest(
+            listener,
+            call,
+            new DescriptorReservation(call.Process, _caller.Process, _limits, _targets, choice)
+        );
 
     // Returns a number that no other thread can take. Otherwise returns 0, and the outcome for the call.
     private int TakeTracked(Notification call, bool mayExceedSelect, out InstallOutcome outcome)
@@ -280,19 +363,19 @@ internal sealed unsafe class HeldCalls(CallListener listener, CallInjector injec
             return TrackedDescriptors.ReportsAllWrites(reserved) ? reserved : 0;
         }
 
-        int free = Choose(0);
+        int free = Choose(null);
         if (free == 0 || IsCallerAlone)
         {
             return free;
         }
 
-        outcome = TryReserve(call, attempt => attempt == 0 ? free : Choose(attempt))
+        outcome = TryReserve(call, new(IsWatched: false, isExcluded => isExcluded(free) ? Choose(isExcluded) : free))
             ? InstallOutcome.Restarted
             : outcome;
         return 0;
 
-        int Choose(int attempt) =>
-            TrackedDescriptors.FindFree(call.Process, unchecked(call.Id + (ulong)attempt), mayExceedSelect);
+        int Choose(Predicate<int>? isExcluded) =>
+            TrackedDescriptors.FindFree(call.Process, call.Id, mayExceedSelect, isExcluded);
     }
 
     private int Install(in HeldCall call, int source, int target)

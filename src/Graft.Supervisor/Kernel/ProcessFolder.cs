@@ -127,13 +127,6 @@ internal static unsafe class ProcessFolder
             : IsActive(thread);
     }
 
-    internal static bool HasThread(int process, int thread)
-    {
-        Span<byte> path = stackalloc byte[PathMax];
-        WritePath(path, process, "/task/"u8, thread);
-        return Linux.TryExamine(path, isLink: false, out _);
-    }
-
     /// <summary>Returns the identity of a thread's mount namespace.</summary>
     internal static FileIdentity ReadMountNamespace(int thread)
     {

@@ -18,8 +18,8 @@ internal sealed record SharedMapping(ByteRange Addresses, long Offset, bool IsWr
         || Path.AsSpan().StartsWith("/memfd:"u8)
         || Path.AsSpan().StartsWith("/SYSV"u8);
 
-    /// <summary>Lists the mappings of a process. The list is empty if the process can't be inspected.</summary>
-    internal static List<SharedMapping> List(int process)
+    /// <summary>Lists the mappings of a process, or returns null if the process can't be inspected.</summary>
+    internal static List<SharedMapping>? List(int process)
     {
         List<SharedMapping> found = [];
         ReadOnlySpan<byte> text;
@@ -29,7 +29,7 @@ internal sealed record SharedMapping(ByteRange Addresses, long Offset, bool IsWr
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            return found;
+            return exception is UnauthorizedAccessException ? null : found;
         }
 
         foreach (Range each in text.Split((byte)'\n'))
@@ -60,7 +60,7 @@ internal sealed record SharedMapping(ByteRange Addresses, long Offset, bool IsWr
 
     /// <summary>Returns whether a process has a writable mapping of a file with this inode number.</summary>
     internal static bool CanWrite(int process, ulong inode) =>
-        List(process).Exists(mapping => mapping.IsWritable && mapping.Inode == inode);
+        List(process)?.Exists(mapping => mapping.IsWritable && mapping.Inode == inode) == true;
 
     private static long ParseHex(string text) => long.Parse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 }

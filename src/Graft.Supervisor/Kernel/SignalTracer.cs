@@ -28,6 +28,7 @@ internal sealed unsafe class SignalTracer(
     {
         None = 0,
         Fork = 1,
+        VirtualFork = 2,
         Clone = 3,
         Execute = 4,
         Stop = 128,
@@ -60,8 +61,14 @@ internal sealed unsafe class SignalTracer(
             case TraceEvent.Stop when signal != Trap:
                 Tracee.Listen(thread);
                 return;
-            case TraceEvent.Fork or TraceEvent.Clone when Tracee.TryReadCall(thread, out Registers registers):
-                injector.OnClone(registers.ToCall(thread));
+            case TraceEvent.Fork or TraceEvent.VirtualFork or TraceEvent.Clone:
+            case TraceEvent.Stop when Linux.Call(SystemCall.KillThread, thread, thread, 0) == 0:
+                // A new process can stop before its parent does, and has a copy of the parent's registers.
+                if (Tracee.TryReadCall(thread, out Registers registers))
+                {
+                    injector.OnClone(registers.ToCall(thread));
+                }
+
                 break;
             case TraceEvent.Execute:
                 // The caller has taken the ID of the main thread, whose exit isn't reported (ptrace(2)).
@@ -158,6 +165,10 @@ internal sealed unsafe class SignalTracer(
         if (registers.Result == Registers.RestartIfAllowed && filter.Notifies(call) && !CanBlock(call))
         {
             Tracee.Write(thread, registers with { Result = Registers.RestartAlways });
+            if ((SystemCall)call.Number == SystemCall.Close)
+            {
+                stops.InterruptedCloses.Enqueue((thread, unchecked((int)call.Argument0)));
+            }
         }
         else if (registers.Result == -Linux.Interrupted && FailsAtIgnoredSignal((SystemCall)call.Number))
         {

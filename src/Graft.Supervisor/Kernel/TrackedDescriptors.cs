@@ -33,7 +33,8 @@ internal static class TrackedDescriptors
     /// <param name="process">The process.</param>
     /// <param name="seed">Selects the first probe, and should differ between calls.</param>
     /// <param name="mayExceedSelect">Whether to use the higher ranges even if the process has few descriptors.</param>
-    internal static int FindFree(int process, ulong seed, bool mayExceedSelect)
+    /// <param name="isExcluded">Selects numbers to skip.</param>
+    internal static int FindFree(int process, ulong seed, bool mayExceedSelect, Predicate<int>? isExcluded)
     {
         const int Probes = 16;
         const int Stride = 37;
@@ -65,7 +66,7 @@ internal static class TrackedDescriptors
             for (int probe = 0; isUsable && probe < Probes; probe++)
             {
                 int descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
-                if (WatchedDescriptors.IsFree(process, descriptor))
+                if (isExcluded?.Invoke(descriptor) != true && WatchedDescriptors.IsFree(process, descriptor))
                 {
                     return descriptor;
                 }

@@ -29,8 +29,8 @@ internal static class WatchedDescriptors
     /// <summary>Returns a watched number that a process doesn't use at the moment, or 0.</summary>
     /// <param name="process">The process.</param>
     /// <param name="isOdd">Whether to prefer an odd or an even number, or null for the highest one.</param>
-    /// <param name="skipped">How many to skip. A number that a blocked <c>accept</c> has taken seems free.</param>
-    internal static int FindFree(int process, bool? isOdd, int skipped)
+    /// <param name="isExcluded">Selects numbers to skip.</param>
+    internal static int FindFree(int process, bool? isOdd, Predicate<int>? isExcluded = null)
     {
         // Parity is only an optimization. It doesn't justify a higher range, which select(2) can't use.
         foreach ((int first, int count) in Ranges)
@@ -38,8 +38,8 @@ internal static class WatchedDescriptors
             if (
                 IsUsable(process, first, count)
                 && (
-                    TryFindIn(process, (first, count), isOdd, ref skipped, out int descriptor)
-                    || (isOdd is not null && TryFindIn(process, (first, count), !isOdd, ref skipped, out descriptor))
+                    TryFindIn(process, (first, count), isOdd, isExcluded, out int descriptor)
+                    || (isOdd is not null && TryFindIn(process, (first, count), !isOdd, isExcluded, out descriptor))
                 )
             )
             {
@@ -71,13 +71,17 @@ internal static class WatchedDescriptors
         int process,
         (int First, int Count) range,
         bool? isOdd,
-        ref int skipped,
+        Predicate<int>? isExcluded,
         out int descriptor
     )
     {
         for (descriptor = range.First + range.Count - 1; descriptor >= range.First; descriptor--)
         {
-            if (isOdd != int.IsEvenInteger(descriptor) && IsFree(process, descriptor) && skipped-- == 0)
+            if (
+                isOdd != int.IsEvenInteger(descriptor)
+                && isExcluded?.Invoke(descriptor) != true
+                && IsFree(process, descriptor)
+            )
             {
                 return true;
             }

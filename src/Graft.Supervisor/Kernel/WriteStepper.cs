@@ -12,7 +12,16 @@ namespace Graft.Supervisor;
 internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
 {
     private readonly ConcurrentDictionary<int, Mode> _threads = [];
-    private readonly ConcurrentDictionary<int, bool> _processes = [];
+
+    // The stepped processes, each with the descriptor that was last found to require the stepping, or -1.
+    private readonly ConcurrentDictionary<int, int> _processes = [];
+
+    // The processes of the threads whose current call may create such a descriptor.
+    private readonly ConcurrentDictionary<int, int> _opening = [];
+
+    // The processes of the threads in Mode.AllCalls.
+    private readonly Dictionary<int, int> _owners = [];
+    private readonly Lock _gate = new();
     private readonly CallerStatus _stopped = new();
     private volatile bool _hasSteppedProcess;
 
@@ -68,13 +77,27 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         return false;
     }
 
-    /// <summary>Steps all threads of a traced process from now on.</summary>
-    internal void StepProcess(int process)
+    /// <summary>Makes a suspended call arrive again with its thread's signals blocked, or returns false.</summary>
+    internal bool TryBlockSignals(CallListener listener, in Notification call) =>
+        injector.Find(call.Process) is null && injector.TryRequest(listener, call, new Repetition());
+
+    /// <summary>Steps all threads of a traced process, until it has no untracked synchronous descriptor.</summary>
+    /// <param name="process">The process.</param>
+    /// <param name="opener">The thread whose suspended call may create the descriptor, or null if it exists.</param>
+    internal void StepProcess(int process, int? opener)
     {
         _hasSteppedProcess = true;
-        if (_processes.TryAdd(process, true))
+        lock (_gate)
         {
-            ProcessFolder.ListNumbers(process, "/task"u8).ForEach(thread => stops.TryRequest(thread));
+            if (opener is { } caller)
+            {
+                _opening[caller] = process;
+            }
+
+            if (_processes.TryAdd(process, -1))
+            {
+                ProcessFolder.ListNumbers(process, "/task"u8).ForEach(thread => stops.TryRequest(thread));
+            }
         }
     }
 
@@ -93,13 +116,20 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
             )
         )
         {
-            (_processes[_stopped.Process], _threads[thread]) = (true, Mode.AllCalls);
+            _processes.TryAdd(_stopped.Process, -1);
+            (_owners[thread], _threads[thread]) = (_stopped.Process, Mode.AllCalls);
         }
     }
 
     internal void OnCallEnded(int thread, in Registers registers)
     {
         _threads.TryRemove(KeyValuePair.Create(thread, Mode.OneCall));
+        if (_owners.TryGetValue(thread, out int process) && !NeedsStepping(process, registers.ToCall(thread)))
+        {
+            _owners.Remove(thread);
+            _threads.TryRemove(thread, out _);
+        }
+
         if (
             registers.Result > 0
             && IsSynchronousWrite(registers.ToCall(thread), out int descriptor)
@@ -115,10 +145,49 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     {
         _threads.TryRemove(thread, out _);
         _processes.TryRemove(thread, out _);
+        _opening.TryRemove(thread, out _);
+        _owners.Remove(thread);
     }
 
     private static bool IsSynchronous(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.Synchronous) != 0;
+
+    // No thread can duplicate and close a descriptor during the search, because it would stop between those calls.
+    private bool NeedsStepping(int process, in Notification ended)
+    {
+        lock (_gate)
+        {
+            bool mayHaveNone =
+                _opening.TryRemove(ended.Process, out _)
+                || (SystemCall)ended.Number
+                    is SystemCall.Close
+                        or SystemCall.CloseRange
+                        or SystemCall.Duplicate2
+                        or SystemCall.Duplicate3;
+            if (
+                mayHaveNone
+                && _processes.TryGetValue(process, out int known)
+                && (known < 0 || !IsSynchronous(ended.Process, known))
+            )
+            {
+                if (ListUntracked(ended.Process) is [int found, ..])
+                {
+                    _processes[process] = found;
+                }
+                else if (!_opening.Values.Contains(process))
+                {
+                    _processes.TryRemove(process, out _);
+                }
+            }
+
+            return _processes.ContainsKey(process);
+        }
+    }
+
+    private sealed class Repetition : Injection
+    {
+        internal override IEnumerable<Registers> ListCalls(Registers original) => [original.Repeat()];
+    }
 
     // The write has flushed the local disk already, so this is the sync that asks the least of the kernel.
     private sealed class Sync(int descriptor) : Injection

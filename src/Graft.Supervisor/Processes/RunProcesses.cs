@@ -35,9 +35,10 @@ internal sealed unsafe class RunProcesses : IDisposable
 
     /// <param name="changed">Called on another thread when a started process exits, and when all have exited.</param>
     /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
-    internal RunProcesses(Action changed, bool tracksWrites)
+    /// <param name="isTraced">Whether the processes are to be traced.</param>
+    internal RunProcesses(Action changed, bool tracksWrites, bool isTraced)
     {
-        _filter = new CallFilter((ulong)Spawner.PathBuffer, tracksWrites);
+        _filter = new CallFilter((ulong)Spawner.PathBuffer, tracksWrites, isTraced);
         Stops = new ThreadStops(changed);
         Injector = new CallInjector(Stops);
         Stepper = new WriteStepper(Stops, Injector);

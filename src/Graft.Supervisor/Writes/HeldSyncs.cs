@@ -13,6 +13,8 @@ internal sealed class HeldSyncs(Func<ulong> sendBarrier, Action<ulong, bool> res
 
     internal IEnumerable<Notification> Calls => _waiting.Values.Concat(_refused.Select(static each => each.Call));
 
+    internal bool HasCallOf(int thread) => Calls.Any(call => call.Process == thread);
+
     internal void Hold(in Notification call)
     {
         _waiting[sendBarrier()] = call;
@@ -44,11 +46,16 @@ internal sealed class HeldSyncs(Func<ulong> sendBarrier, Action<ulong, bool> res
     }
 
     /// <summary>Requests new barriers for the calls that can't fail.</summary>
-    internal void Poll()
+    /// <param name="isHeld">Returns whether the call with this ID is still suspended.</param>
+    internal void Poll(Predicate<ulong> isHeld)
     {
         while (_refused.Count > 0 && time.GetElapsedTime(_refused.Peek().RefusedAt) >= RetryPause)
         {
-            Hold(_refused.Dequeue().Call);
+            Notification call = _refused.Dequeue().Call;
+            if (isHeld(call.Id))
+            {
+                Hold(call);
+            }
         }
     }
 }

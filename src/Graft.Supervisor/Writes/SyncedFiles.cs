@@ -11,8 +11,15 @@ namespace Graft.Supervisor;
 /// <param name="files">The records of the files.</param>
 /// <param name="databases">The databases, which only their commits replicate.</param>
 /// <param name="roots">The replicated directories.</param>
+/// <param name="mounts">The mounts of those directories.</param>
 /// <param name="node">The connection to the node.</param>
-internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases databases, RunRoots roots, NodeSocket node)
+internal sealed class SyncedFiles(
+    WrittenFiles files,
+    IGuardedDatabases databases,
+    RunRoots roots,
+    RootMounts mounts,
+    NodeSocket node
+)
 {
     // The inode numbers of the files that were mapped since the last sync. Dirty pages outlive their mapping.
     private readonly HashSet<ulong> _mapped = [];
@@ -32,13 +39,15 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
     internal bool MayBeReplicated(int thread, int descriptor, in FileStatus status) =>
         !IsDatabase(status)
         && _path.TryResolveDescriptor(thread, descriptor, status)
-        && status.Kind switch
-        {
-            FileKind.Directory => roots.IsReplicated(_path.Real, isDirectory: true),
-            FileKind.Regular => HasOtherName(_path.Real, status)
-                || (roots.IsReplicated(_path.Real) && !IsSuperJournal(_path.Real)),
-            _ => false,
-        };
+        && status.Kind is FileKind.Directory or FileKind.Regular
+        && MayBeReplicated(thread, _path.Real, status);
+
+    /// <summary>Returns false if the file at a thread's path certainly has no replicated name.</summary>
+    internal bool MayBeReplicated(int thread, ReadOnlySpan<byte> path, in FileStatus status) =>
+        status.Kind == FileKind.Directory
+            ? !mounts.FindReplicated(thread, path, isDirectory: true).IsEmpty
+            : (!mounts.FindReplicated(thread, path).IsEmpty && !IsSuperJournal(path))
+                || (HasOtherName(path, status) && mounts.MayShareFileSystem(thread, path));
 
     /// <summary>Reports the files of a sync, and returns whether the call must wait for their replication.</summary>
     /// <param name="call">The sync.</param>
@@ -49,6 +58,8 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
         {
             case SystemCall.FlushMemory:
                 return ReportMemory(call.Process, ByteRange.OfArguments(call.Argument0, call.Argument1));
+            case SystemCall.FlushFileSystem when IsOnOtherFileSystem(call.Process, unchecked((int)call.Argument0)):
+                return false;
             case SystemCall.FlushAll or SystemCall.FlushFileSystem:
                 ReportAll();
                 return true;
@@ -74,13 +85,24 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
     private bool IsSuperJournal(ReadOnlySpan<byte> path) =>
         path.Length > 12 && path[^12..].StartsWith("-mj"u8) && IsDatabase(DatabasePath.Examine(path[..^12]));
 
+    private bool IsOnOtherFileSystem(int thread, int descriptor) =>
+        ProcessFolder.TryExamine(thread, descriptor, out FileStatus status)
+        && _path.TryResolveDescriptor(thread, descriptor, status)
+        && !mounts.MayShareFileSystem(thread, _path.Real);
+
     private bool ReportFile(in Notification call, FileStatus? examined, ByteRange range)
     {
         int descriptor = unchecked((int)call.Argument0);
         if (examined is not { } status)
         {
             // A process that can't be inspected may be syncing any file.
-            return ProcessFolder.TryExamine(call.Process, descriptor, out _) || Linux.Error != Linux.NoEntry;
+            bool mayBeOpen = ProcessFolder.TryExamine(call.Process, descriptor, out _) || Linux.Error != Linux.NoEntry;
+            if (mayBeOpen)
+            {
+                ReportAll();
+            }
+
+            return mayBeOpen;
         }
 
         bool isReplicated = MayBeReplicated(call.Process, descriptor, status);
@@ -103,19 +125,31 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
             file.Ranges.Add(range);
         }
 
-        if (HasOtherName(_path.Real, status) || file is not { IsMapped: false, IsUntracked: false })
+        bool needsInode = HasOtherName(_path.Real, status) || file is not { IsMapped: false, IsUntracked: false };
+        if (needsInode)
         {
             node.SendSynced(status.Identity.Number);
         }
 
-        SendName(_path.Real);
+        // Any other file has had an event for each write, so its sync needs no round if it is unchanged.
+        if (needsInode || file is { HasReadOnlyMapping: true } or { HasAppender: true })
+        {
+            SendName(mounts.FindReplicated(call.Process, _path.Real));
+        }
+
         return true;
     }
 
     private bool ReportMemory(int thread, ByteRange addresses)
     {
+        if (SharedMapping.List(thread) is not { } mappings)
+        {
+            ReportAll();
+            return true;
+        }
+
         bool isReplicated = false;
-        foreach (SharedMapping mapping in SharedMapping.List(thread))
+        foreach (SharedMapping mapping in mappings)
         {
             long from = Math.Max(addresses.From, mapping.Addresses.From);
             long length = Math.Min(addresses.To, mapping.Addresses.To) - from;
@@ -124,7 +158,7 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
                 // The kernel writes whole pages.
                 length += -length & (Environment.SystemPageSize - 1);
                 long offset = unchecked(mapping.Offset + (from - mapping.Addresses.From));
-                isReplicated |= ReportMapping(mapping, ByteRange.Of(offset, length));
+                isReplicated |= ReportMapping(thread, mapping, ByteRange.Of(offset, length));
             }
         }
 
@@ -133,52 +167,86 @@ internal sealed class SyncedFiles(WrittenFiles files, IGuardedDatabases database
 
     private void ReportAll()
     {
-        ReportInodes(_mapped, ByteRange.StartingAt(0));
+        HashSet<ulong> inodes = [.. _mapped];
         _mapped.Clear();
+        bool hasHidden = false;
         var tree = new ProcessTree();
         tree.Read();
-        foreach (SharedMapping mapping in tree.Processes.Where(tree.IsDescendant).SelectMany(SharedMapping.List))
+        foreach (int process in tree.Processes.Where(tree.IsDescendant))
         {
-            if (mapping.IsWritable && ReportMapping(mapping, ByteRange.StartingAt(0)))
+            List<SharedMapping>? mappings = SharedMapping.List(process);
+            hasHidden |= mappings is null;
+            foreach (SharedMapping mapping in mappings ?? [])
             {
-                _mapped.Add(mapping.Inode);
+                if (mapping.IsWritable && ReportMapping(process, mapping, ByteRange.StartingAt(0)))
+                {
+                    _mapped.Add(mapping.Inode);
+                }
             }
+
+            inodes.UnionWith(ListMappable(process));
         }
+
+        // A mapping may have been writable for a while, because mprotect isn't intercepted.
+        inodes.UnionWith(
+            files
+                .All.Where(file => file.HasReadOnlyMapping || (hasHidden && (file.IsMapped || file.IsUntracked)))
+                .Select(static file => file.Identity.Number)
+        );
+        ReportInodes(inodes, ByteRange.StartingAt(0), isMapped: false);
     }
 
-    private bool ReportMapping(SharedMapping mapping, ByteRange range)
+    // These files may have been mapped, written and unmapped without an intercepted call or an event.
+    private IEnumerable<ulong> ListMappable(int process) =>
+        UntrackedWriter
+            .List(process, isInRun: true, roots)
+            .Where(writer =>
+                ProcessFolder.TryReadPosition(process, writer.Descriptor, out _, out int flags)
+                && (flags & Linux.ReadWrite) != 0
+                && MayBeReplicated(process, writer.Descriptor, writer.File)
+            )
+            .Select(static writer => writer.File.Identity.Number);
+
+    private bool ReportMapping(int thread, SharedMapping mapping, ByteRange range)
     {
         if (mapping.IsAnonymous || mapping.Path.Length >= CallerPath.LengthMax)
         {
             return false;
         }
 
-        FileStatus status = DatabasePath.Examine(mapping.Path);
+        ReadOnlySpan<byte> replicated = mounts.FindReplicated(thread, mapping.Path);
+        if (replicated.IsEmpty && !mounts.MayShareFileSystem(thread, mapping.Path))
+        {
+            return false;
+        }
+
+        ReadOnlySpan<byte> path = replicated.IsEmpty ? mapping.Path : replicated;
+        FileStatus status = DatabasePath.Examine(path);
         if (status.Identity.Number != mapping.Inode)
         {
             // The name is gone, or was changed a moment ago.
-            ReportInodes([mapping.Inode], range);
+            ReportInodes([mapping.Inode], range, isMapped: true);
         }
 
-        if (status.Kind != FileKind.Regular || !(status.LinkCount > 1 || roots.IsReplicated(mapping.Path)))
+        if (status.Kind != FileKind.Regular || (status.LinkCount <= 1 && replicated.IsEmpty))
         {
             return status.Identity.Number != mapping.Inode;
         }
 
-        WrittenFile file = files.GetWatched(status, mapping.Path);
+        WrittenFile file = files.GetWatched(status, path);
         file.IsMapped = true;
         file.Ranges.Add(range);
         node.SendSynced(status.Identity.Number);
-        SendName(mapping.Path);
+        SendName(path);
         return true;
     }
 
     // The node compares all of a changed file that has no record.
-    private void ReportInodes(HashSet<ulong> inodes, ByteRange range)
+    private void ReportInodes(HashSet<ulong> inodes, ByteRange range, bool isMapped)
     {
         foreach (WrittenFile file in files.All.Where(file => inodes.Contains(file.Identity.Number)))
         {
-            file.IsMapped = true;
+            file.IsMapped |= isMapped;
             file.Ranges.Add(range);
         }
 

@@ -54,18 +54,18 @@ internal sealed class SynchronousWrites(
     /// <summary>Records that a suspended call may create an untracked descriptor of a replicated file.</summary>
     internal void OnUntracked(int thread, int flags)
     {
-        if ((flags & Linux.Synchronous) == 0 || !_caller.TryRead(thread))
+        if ((flags & Linux.Synchronous) != 0)
         {
-            return;
+            Step(thread, opener: thread);
         }
+    }
 
-        if (_caller.Tracer == stops.Tracer)
+    /// <summary>Records an open by an unreplicated path. Another path of the file may be replicated.</summary>
+    internal void OnOutsideOpen(int thread, CallerPath path, int flags)
+    {
+        if ((flags & Linux.Synchronous) != 0 && synced.MayBeReplicated(thread, path.Real, path.Status))
         {
-            stepper.StepProcess(_caller.Process);
-        }
-        else
-        {
-            report(Untraced);
+            Step(thread, opener: thread);
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class SynchronousWrites(
         {
             if (WriteStepper.ListUntracked(process).Exists(descriptor => IsIncoming(process, descriptor)))
             {
-                OnUntracked(process, Linux.Synchronous);
+                Step(process, opener: null);
             }
         }
 
@@ -98,5 +98,22 @@ internal sealed class SynchronousWrites(
                     && _path.Real.StartsWith(prefix)
                 )
             );
+    }
+
+    private void Step(int thread, int? opener)
+    {
+        if (!_caller.TryRead(thread))
+        {
+            return;
+        }
+
+        if (_caller.Tracer == stops.Tracer)
+        {
+            stepper.StepProcess(_caller.Process, opener);
+        }
+        else
+        {
+            report(Untraced);
+        }
     }
 }

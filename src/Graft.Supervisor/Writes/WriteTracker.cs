@@ -14,6 +14,9 @@ internal sealed class WriteTracker : IDisposable
     private readonly RunningCalls _running;
     private readonly WrittenFiles _files;
     private readonly SyncedFiles _synced;
+    private readonly RootMounts _mounts;
+    private readonly WriteStepper _stepper;
+    private readonly Predicate<ulong> _isHeld;
     private readonly HeldSyncs _syncs;
     private readonly SynchronousWrites _synchronous;
     private readonly WritePacer _pacer;
@@ -39,7 +42,9 @@ internal sealed class WriteTracker : IDisposable
         (_listener, _opener, _databases, _roots, _node) = (listener, opener, databases, roots, node);
         _running = new RunningCalls(stops);
         _files = new WrittenFiles(_running, roots, _watches);
-        _synced = new SyncedFiles(_files, databases, roots, node);
+        (_stepper, _isHeld) = (stepper, listener.IsHeld);
+        _mounts = new RootMounts(roots);
+        _synced = new SyncedFiles(_files, databases, roots, _mounts, node);
         _syncs = new HeldSyncs(() => node.SendBarrier(BarrierKind.Sync), RespondToSync, TimeProvider.System);
         _synchronous = new SynchronousWrites(listener, stops, stepper, _synced, report);
         _pacer = new WritePacer(() => node.SendBarrier(BarrierKind.Writers), TimeProvider.System);
@@ -60,7 +65,11 @@ internal sealed class WriteTracker : IDisposable
         : _watches.IsEmpty ? int.MaxValue
         : FileWatches.PollMilliseconds;
 
-    public void Dispose() => _watches.Dispose();
+    public void Dispose()
+    {
+        _watches.Dispose();
+        _mounts.Dispose();
+    }
 
     /// <summary>Replies to the node's requests whose calls have ended, and reads the queued events.</summary>
     internal void Poll()
@@ -70,7 +79,7 @@ internal sealed class WriteTracker : IDisposable
             _pause.Poll(_held.Concat(_syncs.Calls));
         }
 
-        _syncs.Poll();
+        _syncs.Poll(_isHeld);
         _watches.Poll();
     }
 
@@ -148,6 +157,12 @@ internal sealed class WriteTracker : IDisposable
     /// <summary>Holds the current call, a sync, until it is replicated. Returns false if it needn't wait.</summary>
     internal bool TryHoldSync(in Notification call)
     {
+        // Before Linux 5.19, each signal cancels a held call, so a fast timer could keep a sync from ever finishing.
+        if (_syncs.HasCallOf(call.Process) && _stepper.TryBlockSignals(_listener, call))
+        {
+            return true;
+        }
+
         bool mustWait = _synced.Report(call, Examined?.Status);
         if (mustWait)
         {
@@ -164,8 +179,7 @@ internal sealed class WriteTracker : IDisposable
         bool isReplicated = _roots.IsReplicated(path.Real);
         if (!isReplicated && _files.Find(path.Status.Identity) is null)
         {
-            // Another name of the file may be replicated.
-            _synchronous.OnUntracked(call.Process, path.Status.LinkCount > 1 ? open.Flags : 0);
+            _synchronous.OnOutsideOpen(call.Process, path, open.Flags);
             return false;
         }
 
@@ -283,7 +297,9 @@ internal sealed class WriteTracker : IDisposable
     /// <summary>Records that a file or directory gets a new name, by a link or a rename.</summary>
     internal void OnNewName(FileIdentity file, CallerPath from, CallerPath to)
     {
-        if (_roots.IsReplicated(to.Real) && !_roots.IsReplicated(from.Real))
+        // Even a replicated directory can contain files that are excluded only under its old name.
+        bool isDirectory = from.Status.Kind == FileKind.Directory;
+        if (_roots.IsReplicated(to.Real, isDirectory) && (isDirectory || !_roots.IsReplicated(from.Real)))
         {
             _synchronous.OnIncoming(file, from.Real);
         }

@@ -69,6 +69,22 @@ public sealed class CallerTests : IDisposable
     }
 
     [Fact]
+    public void The_syncs_of_a_process_that_cannot_be_inspected_wait_for_replication()
+    {
+        RunUnprivileged();
+        _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden && mkdir -m 777 data");
+        _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
+        using NodeDouble node = _folder.StartWith(
+            [],
+            "./hidden",
+            "-c",
+            "import mmap, os; f = open('data/a', 'w+'); f.truncate(9); mmap.mmap(f.fileno(), 0).flush(); os.fsync(f)"
+        );
+
+        Assert.Equal((0, 2), (node.WaitForExit(), node.Barriers));
+    }
+
+    [Fact]
     public void A_process_that_cannot_be_inspected_can_write_files_but_not_databases()
     {
         // Executing a file that the user can't read makes a process undumpable.

@@ -56,20 +56,97 @@ public sealed class DescriptorTests : IDisposable
             signal.signal(signal.SIGALRM, lambda *_: None)
             signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
             signal.setitimer(0, 0.001, 0.001)
-            assert len(set(Pool(4).map(work, range(60)))) == 60
-            signal.setitimer(0, 0)
+            with Pool(4) as pool: assert len(set(pool.map(work, range(60)))) == 60
+            stop_timer()
             assert len(os.listdir("/proc/self/fd")) == before + 60
             assert "POSIX" in open("/proc/self/fdinfo/0").read()
             assert resource.getrlimit(resource.RLIMIT_NOFILE) == (100, 4096)
             """
         );
 
+    [Fact]
+    public void An_open_never_replaces_a_descriptor_of_a_process_that_shares_the_table() =>
+        AssertSucceeds(
+            """
+            signal.signal(signal.SIGIO, signal.SIG_IGN)
+            os.mknod("data/a")
+            leased = os.open("data/a", os.O_RDONLY)
+            fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+            stack, VFORK, FILES = ctypes.create_string_buffer(65536), 0x4000, 0x400
+            child = Pool().submit(libc.clone, libc.creat, ctypes.byref(stack, 65000), VFORK | FILES, b"data/a")
+            while fcntl.fcntl(leased, fcntl.F_GETLEASE) == fcntl.F_RDLCK: os.sched_yield()
+            others = [os.dup(0) for _ in range(1100)]
+            os.close(leased)
+            assert child.result() > 0 and all(os.path.sameopenfile(each, 0) for each in others)
+            """
+        );
+
+    [Fact]
+    public void An_open_succeeds_while_another_thread_replaces_and_deletes_the_file() =>
+        AssertSucceeds(
+            """
+            def reopen():
+                for _ in range(300): os.close(os.open("data/a", os.O_RDWR | os.O_CREAT))
+            with open("text", "w") as file: file.write("not a database" * 99)
+            opens = Pool().submit(reopen)
+            while not opens.done(): libc.link(b"text", b"data/a"); libc.unlink(b"data/a")
+            opens.result()
+            """
+        );
+
+    [Theory]
+    [InlineData("pass")]
+    [InlineData("os.close(0)")]
+    public void Concurrent_opens_can_use_every_watched_number(string preparation) =>
+        AssertSucceeds(
+            $"""
+            def work(_): start.wait(); return os.open("data/a", os.O_RDWR)
+            os.mknod("data/a")
+            resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+            start = threading.Barrier(128)
+            {preparation}
+            assert sorted(Pool(128).map(work, range(128))) == list(range(896, 1024))
+            """
+        );
+
+    [Fact]
+    public void A_closed_database_leaves_its_numbers_for_later_opens_unless_the_application_takes_them() =>
+        AssertSucceeds(
+            """
+            def commit(sql):
+                c = sqlite3.connect("data/a.db", timeout=300); c.executescript(sql); c.close()
+            def watched(): return [each for each in map(int, os.listdir("/proc/self/fd")) if each >= 896]
+            pool = Pool(4); pool.submit(int).result()
+            commit("create table t(a)")
+            spares = watched()
+            commit("insert into t values(1)")
+            assert len(spares) == 2 and watched() == spares
+
+            file = os.open("data/a.db", os.O_RDWR); fcntl.lockf(file, fcntl.LOCK_EX); os.close(file)
+            if os.fork() == 0: fcntl.lockf(os.open("data/a.db", 0), fcntl.LOCK_SH | fcntl.LOCK_NB); os._exit(0)
+            assert os.wait()[1] == 0 and stat.S_ISFIFO(os.fstat(file).st_mode)
+
+            for each in spares: os.dup2(0, each)
+            signal.signal(signal.SIGALRM, lambda *_: None)
+            signal.setitimer(0, 0.001, 0.001)
+            others = pool.map(commit, ["select * from t"] * 200)
+            for _ in range(200): commit("select * from t")
+            list(others); pool.shutdown()
+            stop_timer()
+            assert all(os.path.sameopenfile(each, 0) for each in spares) and len(watched()) <= 10
+            """
+        );
+
     private void AssertSucceeds(string script)
     {
         const string Prelude = """
-            import ctypes, fcntl, os, resource, signal
+            import ctypes, fcntl, os, resource, signal, sqlite3, stat, threading
             from concurrent.futures import ThreadPoolExecutor as Pool
             libc = ctypes.CDLL(None)
+            # Python removes handlers at exit, when a thread may still be receiving its last signal.
+            def stop_timer():
+                signal.setitimer(0, 0)
+                while len(os.listdir("/proc/self/task")) > 1: os.sched_yield()
             resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
             """;
         using NodeDouble node = _folder.StartWith([], "python3", "-B", "-c", $"{Prelude}\n{script}");

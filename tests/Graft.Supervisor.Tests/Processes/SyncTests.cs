@@ -35,7 +35,8 @@ public sealed class SyncTests : IDisposable
         "fsync(open('data', O_RDONLY))",
         "mmap.mmap(new('data/a'), 0).flush()",
         "check(libc.sync_file_range(new('data/a'), L(0), L(0), 7))",
-        "check(libc.syncfs(open('/proc', O_RDONLY)))",
+        // The kernel rejects O_PATH, and so doesn't flush the files of other tests.
+        "libc.syncfs(open('data', O_PATH)); check(-(ctypes.get_errno() != errno.EBADF))",
         "fsync(nameless('first'))",
         "fsync(adopt(new('second')))",
         "mmap.mmap(nameless('data/first'), 0).flush()",
@@ -54,6 +55,10 @@ public sealed class SyncTests : IDisposable
         "write(adopt(open('data', O_TMPFILE | O_WRONLY | O_DSYNC)), b'x')",
         "f = new('draft', O_DSYNC); rename('draft', 'data/b'); write(f, b'x')",
         "mkdir('d'); f = new('d/a', O_DSYNC); rename('d', f'data/{getpid()}'); write(f, b'x')",
+        "mkdir('data/cache'); f = new('data/cache/a', O_DSYNC); rename('data/cache', f'data/{getpid()}'); "
+            + "write(f, b'x')",
+        "dup2(new('data/a', O_DSYNC), 9); f = dup(9); close(9); write(f, b'x')",
+        "f = new('data/a', O_DSYNC); close(dup2(f, 9)); write(dup2(f, 9), b'x')",
         "shell('dd if=source of=data/a count=1 oflag=dsync')",
         "dup2(new('data/a', O_DSYNC), 0); shell('/bin/echo inherited >&0')",
     ];
@@ -115,6 +120,7 @@ public sealed class SyncTests : IDisposable
         string[] lines =
         [
             "fsync(new('other')); fsync(new('data/a.log')); fsync(open('.', O_RDONLY))",
+            "check(libc.syncfs(open('/proc', O_RDONLY)))",
             "mkdir('data/cache'); fsync(open('data/cache', O_RDONLY))",
             "mmap.mmap(new('other'), 0).flush(); mmap.mmap(-1, 1).flush()",
             "write(new('data/a.log', O_SYNC), b'x'); pwritev(new('other'), [b'x'], 0, RWF_SYNC)",
@@ -127,6 +133,59 @@ public sealed class SyncTests : IDisposable
         // The application's own sync of the directory can follow SQLite's sync of the WAL too.
         node.Ask($"{Connect}('insert into t values(3);' * 2); mkdir('data/d'); fsync(open('data', O_RDONLY))");
         Assert.Equal(1, node.Barriers);
+    }
+
+    [Fact]
+    public void Commits_of_processes_with_the_same_descriptor_numbers_request_no_barrier()
+    {
+        const string Connect = "import sqlite3; c = sqlite3.connect('data/a.db'); c.executescript";
+        using NodeDouble node = Start();
+        node.Ask($"{Connect}('pragma journal_mode=wal; create table t(a)')");
+
+        string outcome = node.Ask(
+            $"{Connect}('select * from t'); "
+                + $"subprocess.check_call([sys.executable, '-c', \"{Connect}('insert into t values(1)')\"]); "
+                + "c.executescript('insert into t values(2)')"
+        );
+
+        Assert.Equal(("ok", 0), (outcome, node.Barriers));
+    }
+
+    [Fact]
+    public void A_sync_does_not_mark_a_tracked_file_as_written()
+    {
+        using NodeDouble node = Start();
+
+        node.Ask("fsync(new('data/a', O_EXCL))");
+
+        Assert.Equal((1, 0), (node.Barriers, node.Synced.Count));
+        Assert.DoesNotContain((HintKind.Synced, "data/a"), node.Hints);
+    }
+
+    [Fact]
+    public void A_sync_of_the_file_system_reports_files_whose_writable_mappings_were_not_intercepted()
+    {
+        using NodeDouble node = Start();
+
+        node.Ask(
+            "mmap.mmap(dup2(new('data/a'), 9), 0).close(); mmap.mmap(new('data/b'), 0, prot=mmap.PROT_READ).close(); "
+                + "libc.syncfs(-1)"
+        );
+
+        Assert.Equal(2, node.Synced.Distinct().Count());
+    }
+
+    [Fact]
+    public void A_process_stops_for_the_tracer_only_while_it_has_an_untracked_synchronous_descriptor()
+    {
+        using NodeDouble node = Start();
+
+        string outcome = node.Ask(
+            "close(dup2(new('data/a', O_DSYNC), 9)); [getppid() for _ in range(5000)]; "
+                + "assert resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw < 2500"
+        );
+
+        Assert.Equal("ok", outcome);
     }
 
     private NodeDouble Start()
