@@ -72,6 +72,7 @@ internal sealed unsafe class SignalTracer(
                 break;
             case TraceEvent.Execute:
                 // The caller has taken the ID of the main thread, whose exit isn't reported (ptrace(2)).
+                Tracee.ConsumeStop(thread);
                 Forget(Tracee.ReadEventMessage(thread));
                 Forget(thread);
                 break;

@@ -32,6 +32,19 @@ internal static unsafe class Tracee
     internal static void Continue(int thread, int signal, bool stopsAtCalls) =>
         Trace(stopsAtCalls ? Request.ContinueToCall : Request.Continue, thread, 0, signal);
 
+    /// <summary>
+    /// Waits for a stop that was only seen with <c>WNOWAIT</c>. Until then, every request fails for a thread whose ID
+    /// has changed in an exec (looks_like_a_spurious_pid in kernel/ptrace.c).
+    /// </summary>
+    internal static void ConsumeStop(int thread)
+    {
+        // P_PID; WNOHANG, WSTOPPED and __WALL.
+        const int ById = 1;
+        const int OnlyStops = 0x40000003;
+        int* found = stackalloc int[32];
+        Linux.Call(SystemCall.WaitForState, ById, thread, (nint)found, OnlyStops);
+    }
+
     /// <summary>Leaves a thread stopped until <c>SIGCONT</c> ("Group-stop" in ptrace(2)).</summary>
     internal static void Listen(int thread) => Trace(Request.Listen, thread, 0, 0);
 
