@@ -16,4 +16,8 @@ internal interface ITreeContent : IDisposable
 
     /// <summary>Returns the first offset from the given one that isn't in a hole, or else the maximum.</summary>
     long FindData(long offset);
+
+    /// <summary>Lists the byte ranges in which a file may differ from an earlier version.</summary>
+    /// <returns>Sorted ranges, which may overlap or exceed the file. Null if the changes aren't known.</returns>
+    IReadOnlyList<(long From, long To)>? ListChangesSince(ulong version);
 }

@@ -123,6 +123,10 @@ internal sealed class FileManifest : IDisposable
     internal bool IsOrdinaryCopy(TreePath path, in LocalStatus status) =>
         FindVersion(path, status) > 0 && IsReplicated(path, status);
 
+    /// <summary>Returns the version that a file certainly is a complete copy of, or 0.</summary>
+    internal ulong FindVerifiedVersion(TreePath path, in LocalStatus status) =>
+        IsUnverified(status) ? 0 : FindVersion(path, status) ?? 0;
+
     /// <summary>Returns whether a file contains nothing that wasn't replicated.</summary>
     internal bool IsReplicated(TreePath path, in LocalStatus status)
     {

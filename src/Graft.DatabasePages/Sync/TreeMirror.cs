@@ -251,11 +251,12 @@ internal sealed class TreeMirror(SyncContext context)
     private void Patch(TreePath path, in LocalStatus status, ITreeContent content)
     {
         const ushort OwnerReadsAndWrites = 0x180;
+        ulong version = context.Manifest.FindVerifiedVersion(path, status);
         context.Manifest.BeginWriting(path, status);
         Local.SetAttributes(path, status.Attributes with { Mode = OwnerReadsAndWrites });
         using ILocalFile file = Local.Open(path, isWritable: true)
             ?? throw new IOException($"{Local.Describe(path)} was replaced while Graft was updating it.");
-        Copy(content, file, status.Size);
+        Copy(content, file, status.Size, content.ListChangesSince(version));
     }
 
     // Readers on this machine see either the old file or the new one.
@@ -279,7 +280,7 @@ internal sealed class TreeMirror(SyncContext context)
             {
                 using ILocalFile file = Local.Create(temporary);
                 context.Manifest.BeginWriting(temporary, file.Stat());
-                Copy(content, file, oldSize: 0);
+                Copy(content, file, oldSize: 0, changes: null);
             }
 
             Local.SetAttributes(temporary, content.Entry.Attributes);
@@ -305,20 +306,28 @@ internal sealed class TreeMirror(SyncContext context)
     }
 
     // Writes only the chunks that differ, so the holes of a sparse file stay holes.
-    private void Copy(ITreeContent content, ILocalFile file, long oldSize)
+    private void Copy(ITreeContent content, ILocalFile file, long oldSize, IReadOnlyList<(long From, long To)>? changes)
     {
         file.SetLength(content.Entry.Size);
-        for (long offset = 0; (offset = file.SkipHoles(content, offset)) < content.Entry.Size; offset += ChunkBytes)
+        long offset = 0;
+        foreach ((long from, long to) in changes ?? [(0, long.MaxValue)])
         {
-            _cancellation.ThrowIfCancellationRequested();
-            Span<byte> wanted = _replica.AsSpan(0, content.Read(offset, _replica));
-            if (
-                offset < oldSize
-                    ? !wanted.SequenceEqual(_local.AsSpan(0, file.Read(offset, _local)))
-                    : wanted.ContainsAnyExcept((byte)0)
-            )
+            long end = Math.Min(to, content.Entry.Size);
+            for (offset = Math.Max(offset, from); offset < end && (offset = file.SkipHoles(content, offset)) < end; )
             {
-                file.Write(offset, wanted);
+                _cancellation.ThrowIfCancellationRequested();
+                int length = (int)Math.Min(ChunkBytes, end - offset);
+                Span<byte> wanted = _replica.AsSpan(0, content.Read(offset, _replica.AsSpan(0, length)));
+                if (
+                    offset < oldSize
+                        ? !wanted.SequenceEqual(_local.AsSpan(0, file.Read(offset, _local.AsSpan(0, length))))
+                        : wanted.ContainsAnyExcept((byte)0)
+                )
+                {
+                    file.Write(offset, wanted);
+                }
+
+                offset += length;
             }
         }
     }

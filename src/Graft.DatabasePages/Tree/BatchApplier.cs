@@ -12,6 +12,7 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
     private const string Malformed = "The operation is malformed.";
 
     private readonly TreeBatchReader _reader = new();
+    private readonly RecentPatches _patches = new();
 
     private TreeView View => state.View;
 
@@ -235,6 +236,7 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
             Size = size,
             Version = version,
             Extents = extents,
+            Patch = patched is null ? null : _patches.Add(new FilePatch(patched, size, added)),
         };
         if (patched is null)
         {

@@ -16,6 +16,11 @@ internal sealed class TreeContent(TreeEntry entry, IPageSource pages, Extent[] e
 
     public IPageSource? Pages => entry.Kind == TreeEntryKind.Database ? pages : null;
 
+    /// <inheritdoc cref="TreeNode.Patch"/>
+    internal FilePatch? Patch { get; init; }
+
+    public IReadOnlyList<(long From, long To)>? ListChangesSince(ulong version) => Patch?.ListChangesSince(version);
+
     public void Dispose() => Interlocked.Exchange(ref _release, null)?.Invoke();
 
     public int Read(long offset, Span<byte> to)

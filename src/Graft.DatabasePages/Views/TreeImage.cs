@@ -38,7 +38,7 @@ internal abstract class TreeImage(TreeView view) : TreeReader, IFrozenTree
         IPageSource pages = OpenPages(isDatabase ? node.StoreFile : HeapFile);
         Extent[] extents = isDatabase ? [new Extent(0, 1, pages.PageCount)] : node.Extents;
         Interlocked.Increment(ref _references);
-        return new TreeContent(view.EntryOf(node), pages, extents, Release);
+        return new TreeContent(view.EntryOf(node), pages, extents, Release) { Patch = node.Patch };
     }
 
     /// <summary>Returns the pages of a store file, which are readable for as long as the image.</summary>

@@ -36,6 +36,9 @@ internal sealed record TreeNode(int Id, TreeEntryKind Kind)
     /// <summary>The stored blocks of a file or link.</summary>
     internal Extent[] Extents { get; init; } = [];
 
+    /// <summary>How this version of a file differs from earlier ones. Not stored.</summary>
+    internal FilePatch? Patch { get; init; }
+
     /// <summary>The IDs of a directory's entries, by name.</summary>
     internal ImmutableSortedDictionary<ReadOnlyMemory<byte>, int> Children { get; init; } = NoChildren;
 
