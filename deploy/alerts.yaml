@@ -173,6 +173,11 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} keeps discarding responses because it can't replicate the application's files: run graft doctor" }
 
+      - alert: GraftApplicationFilesRestored
+        expr: graft_program_files_restored > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} has restored a directory that was deleted from outside: run graft doctor" }
+
       - alert: GraftApplicationFilesSetAside
         expr: graft_health_node_condition{graft_condition="application-aside"} > 0
         labels: { severity: ticket }

@@ -169,7 +169,11 @@ internal sealed class ProgramNode : IAsyncDisposable
             };
         }
 
-        _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()));
+        _meter = new ProgramMeter(
+            _server.Node.Id,
+            () => Describe(new NodeVitals()),
+            () => _directories?.Restorations.Exists == true
+        );
         _locator?.ResponseEnded = _meter.RecordResponse;
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {

@@ -164,6 +164,7 @@ internal sealed class PathCalls(
     )
     {
         const ulong DoNotReplace = 1;
+        const ulong Exchange = 2;
         PathOutcome outcome = _path.Resolve(call.Process, from.Directory, from.Path, followsLink: false);
         if (outcome != PathOutcome.Exists)
         {
@@ -185,6 +186,11 @@ internal sealed class PathCalls(
         )
         {
             files.OnRemove(call.Process, _path);
+            if ((flags & Exchange) != 0)
+            {
+                files.OnRemove(call.Process, _target);
+            }
+
             files.OnWrite(_target);
             tracker?.OnRename(_path, _target);
             listener.Continue(call.Id);

@@ -1,3 +1,4 @@
+using Graft.DatabasePages;
 using Graft.Programs;
 using Graft.Supervisor;
 
@@ -131,6 +132,10 @@ internal static class RunPaths
                 ? throw Failure.Usage(
                     $"--files: the name '{name}' must not contain = or a line break. Specify a symbolic link with "
                         + "another name"
+                )
+            : TreePath.Of(name) == TreePath.Trash
+                ? throw Failure.Usage(
+                    $"--files: the name '{name}' is reserved. Specify a symbolic link with another name"
                 )
             : new ProgramRoot(name, real);
     }

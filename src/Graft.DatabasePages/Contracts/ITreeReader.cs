@@ -21,10 +21,12 @@ internal interface ITreeReader
     bool TryFind(TreePath path, out TreeEntry entry);
 
     /// <summary>Returns the path of the entry with an ID, or null unless that entry has the given version.</summary>
+    /// <remarks>An entry in the trash counts as deleted.</remarks>
     TreePath? FindPath(int id, ulong version);
 
     /// <summary>
     /// Lists a directory in the byte order of its names, or the roots for the empty path. Other paths have no entries.
+    /// The roots don't include <see cref="TreePath.Trash"/>.
     /// </summary>
     IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory);
 

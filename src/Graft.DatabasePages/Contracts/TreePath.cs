@@ -17,6 +17,9 @@ internal readonly record struct TreePath(ReadOnlyMemory<byte> Bytes)
 
     internal const byte Separator = (byte)'/';
 
+    /// <summary>The hidden root that briefly keeps the files that outside processes have deleted.</summary>
+    internal static TreePath Trash { get; } = Of(".graft-trash");
+
     internal bool IsEmpty => Bytes.IsEmpty;
 
     /// <summary>Whether the path has exactly one component.</summary>

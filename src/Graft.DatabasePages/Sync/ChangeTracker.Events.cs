@@ -52,7 +52,7 @@ internal sealed partial class ChangeTracker
                     Mark(path, new DirtyPath { WrittenAt = Next });
                     break;
                 case FileHint.Removing:
-                    _deletions.Announce(path);
+                    Removals.Announce(path);
                     break;
             }
         }
@@ -155,24 +155,34 @@ internal sealed partial class ChangeTracker
             && _unpaired.Remove(change.Cookie, out (TreePath Path, DirtyPath Changes) source)
         )
         {
-            _deletions.Cancel(source.Path);
+            Removals.OnRenamed(source.Path);
             moved = source.Changes;
         }
 
-        if (_watches.PathOf(change) is not { } path || IsIgnored(path, change.IsDirectory))
+        if (_watches.PathOf(change) is not { } path)
         {
+            return;
+        }
+
+        if (IsIgnored(path, change.IsDirectory))
+        {
+            if (change.Kind == FileEventKind.Deleted)
+            {
+                Databases.OnDeleted(path);
+            }
+
             return;
         }
 
         switch (change.Kind)
         {
             case FileEventKind.Created or FileEventKind.MovedTo:
-                _deletions.Cancel(path);
+                Removals.OnCreated(path);
                 MarkName(path, change.IsDirectory ? new() { ScanAt = Next } : moved ?? new() { ReplacedAt = Next });
                 break;
             case FileEventKind.Deleted:
                 // After an unpublished rename, the tree's entry at this path may be the only copy of another file.
-                _deletions.OnRemoved(
+                Removals.OnDeleted(
                     path,
                     !change.IsDirectory
                         && _dirty.GetValueOrDefault(path).NamedAt <= PublishedAt
@@ -201,7 +211,7 @@ internal sealed partial class ChangeTracker
             path,
             NeedsScan(path, PublishedAt) ? new DirtyPath { ReplacedAt = Next } : _dirty.GetValueOrDefault(path)
         );
-        _deletions.OnRemoved(path, isIndependent: false);
+        Removals.OnMovedFrom(path);
         MarkName(path, new DirtyPath { ScanAt = change.IsDirectory ? Next : 0 });
         if (change.IsDirectory)
         {

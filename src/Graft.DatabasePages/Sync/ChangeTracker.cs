@@ -14,7 +14,6 @@ internal sealed partial class ChangeTracker : IDisposable
     private readonly Lock _gate = new();
     private readonly SyncContext _context;
     private readonly DirectoryWatches _watches;
-    private readonly DelayedDeletions _deletions;
     private readonly Dictionary<TreePath, DirtyPath> _dirty = [];
 
     // The paths that have changed since the last take, and the numbers of the files that got a hard link.
@@ -33,13 +32,15 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         _context = context;
         _watches = new DirectoryWatches(context.Local.CreateWatcher(), context.Time);
-        _deletions = new DelayedDeletions(context.Time, path => MarkName(path));
+        Removals = new RemovalLedger(context.Time);
         Databases = new TrackedDatabases(context);
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
     }
 
     internal TrackedDatabases Databases { get; }
+
+    internal RemovalLedger Removals { get; }
 
     /// <summary>The sequence number up to which all changes are in the tree.</summary>
     internal long PublishedAt { get; private set; }
@@ -83,19 +84,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Whether deletions by outside processes are being delayed.</summary>
-    internal bool HasDeferredDeletions
-    {
-        get
-        {
-            lock (_gate)
-            {
-                Drain();
-                return !_deletions.IsEmpty;
-            }
-        }
-    }
-
     public void Dispose()
     {
         lock (_gate)
@@ -127,7 +115,7 @@ internal sealed partial class ChangeTracker : IDisposable
             if (_context.Time.GetElapsedTime(_lastExpiry) >= ExpiryInterval)
             {
                 _lastExpiry = _context.Time.GetTimestamp();
-                _deletions.Expire();
+                Removals.Expire(TimeSpan.FromTicks((_context.NowNs - _settledNs) / TimeSpan.NanosecondsPerTick));
                 if (_dirty.Count == 0)
                 {
                     _watches.Links.ExpireHints(TimeSpan.Zero);
@@ -144,13 +132,12 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Includes the outside deletions in the next round.</summary>
-    internal void ReleaseDeletions()
+    /// <summary>Processes the queued events.</summary>
+    internal void Refresh()
     {
         lock (_gate)
         {
             Drain();
-            _deletions.ReleaseAll();
         }
     }
 
@@ -203,7 +190,7 @@ internal sealed partial class ChangeTracker : IDisposable
                 if (!_fresh.Contains(path))
                 {
                     _dirty.Remove(path);
-                    _deletions.Independent.Remove(path);
+                    Removals.Confirm(path);
                 }
             }
 
@@ -300,38 +287,6 @@ internal sealed partial class ChangeTracker : IDisposable
         lock (_gate)
         {
             Mark(path, new DirtyPath { ReplacedAt = Next });
-        }
-    }
-
-    /// <summary>Returns whether the tree must keep a missing path for now.</summary>
-    /// <param name="path">The path.</param>
-    /// <param name="isScanned">Whether the event of the deletion may have been missed.</param>
-    internal bool IsDeletionDelayed(TreePath path, bool isScanned)
-    {
-        lock (_gate)
-        {
-            // The deletion can be newer than the last take.
-            Drain();
-            if (isScanned && !_dirty.ContainsKey(path))
-            {
-                _deletions.Suspect(path);
-            }
-
-            while (!path.IsEmpty && !_deletions.Contains(path))
-            {
-                path = path.Parent;
-            }
-
-            return !path.IsEmpty;
-        }
-    }
-
-    /// <inheritdoc cref="DelayedDeletions.Independent"/>
-    internal TreePath[] ListIndependentDeletions()
-    {
-        lock (_gate)
-        {
-            return [.. _deletions.Independent];
         }
     }
 

@@ -40,6 +40,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         _context = context;
         _tracker = new ChangeTracker(_context);
         _round = new SyncRound(_context, _tracker, run);
+        Trash = new Trash(_context, _tracker.Removals, run);
         _lastSweep = _lastRound = context.Time.GetTimestamp();
     }
 
@@ -64,8 +65,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="ChangeTracker.HasUnwatched"/>
     internal bool HasUnwatched => _tracker.HasUnwatched;
 
-    /// <inheritdoc cref="ChangeTracker.HasDeferredDeletions"/>
-    internal bool HasDeferredDeletions => _tracker.HasDeferredDeletions;
+    internal Trash Trash { get; }
 
     /// <inheritdoc cref="DirectoryWatches.ListUnwatched"/>
     internal TreePath[] ListUnwatched(UnwatchedCause cause) => _tracker.ListUnwatched(cause);
@@ -120,7 +120,11 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     public void AddSynced(ulong inode) => _tracker.AddSynced(inode);
 
     /// <summary>Records the files of the tree's databases. Call this after they have been rebuilt.</summary>
-    internal void IdentifyDatabases() => Array.ForEach(_tracker.Databases.Paths.ToArray(), _tracker.Databases.Identify);
+    internal void IdentifyDatabases()
+    {
+        _tracker.Refresh();
+        Array.ForEach(_tracker.Databases.Paths.ToArray(), _tracker.Databases.Identify);
+    }
 
     /// <inheritdoc/>
     public ValueTask<string?> WaitAsync(CancellationToken cancellation) => WaitAsync(commit: null, cancellation);
@@ -184,7 +188,11 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         _isRoundDue = _problem is null
             ? isDue || (isPauseOver && (_tracker.HasUnwatched || _round.HasYielded))
             : isPauseOver;
-        return _isRoundDue || _round.Scanner.IsSweeping || _round.Scanner.Closed.IsDue || IsSweepDue();
+        return _isRoundDue
+            || _round.Scanner.IsSweeping
+            || _round.Scanner.Closed.IsDue
+            || IsSweepDue()
+            || Trash.IsPurgeDue;
     }
 
     /// <summary>Runs a round if one is due, and then a bounded amount of background work.</summary>
@@ -201,14 +209,14 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             Sweep();
         }
 
+        await (Trash.IsPurgeDue && !IsWiped() ? Trash.PurgeAsync() : default);
         await StageSliceAsync(cancellation);
     }
 
-    /// <summary>Sends all changes, including outside deletions. The application must not be running.</summary>
+    /// <summary>Sends all changes. The application must not be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
     internal async Task<string?> FlushAsync(CancellationToken cancellation)
     {
-        _tracker.ReleaseDeletions();
         _round.VerifyPatched();
         string? failure = await RunRoundAsync(isFlush: true, cancellation);
 
@@ -221,6 +229,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     internal Task<string?> BeginAsync(CancellationToken cancellation)
     {
         _context.Manifest.BeginRun(_context.NowNs);
+        _round.Trash = Trash;
         return FlushAsync(cancellation);
     }
 
@@ -236,6 +245,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         {
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
             _isComplete = mayFlush && failure is null;
+            await (_isComplete && Trash.IsPurgeDue ? Trash.PurgeAsync() : default);
             return failure;
         }
         finally
@@ -245,22 +255,38 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
     }
 
-    /// <summary>
-    /// Returns whether an outside process has deleted a database, or something else has ended the replication.
-    /// </summary>
-    internal bool IsDamaged()
+    /// <summary>Returns whether an outside process has deleted or replaced a root or a database.</summary>
+    internal bool IsWiped()
     {
-        try
+        _tracker.Refresh();
+        return _context.Roots.Any(_context.Local.IsReplaced)
+            || _tracker.Databases.HasDeleted
+            || _tracker.Databases.FindReplaced() is not null;
+    }
+
+    /// <summary>Returns whether outside deletions may still turn out to be a wipe. Thread-safe.</summary>
+    internal bool MayBecomeWiped() => CheckRoots() is null && !IsWiped() && Trash.IsUndecided;
+
+    /// <summary>After a wipe, stops the replication and undoes the recent outside deletions.</summary>
+    /// <returns>The entries that returned to the tree, or null if no directory was wiped.</returns>
+    /// <exception cref="BatchRefusedException">Some entries may still be in the trash.</exception>
+    internal async Task<TreePath[]?> UndoWipeAsync()
+    {
+        // The loss of only a database is reported when that database is rebuilt.
+        if (
+            !IsWiped()
+            || !(
+                Trash.IsUndecided
+                || _context.Tree.TryFind(Trash.Folder, out _)
+                || _context.Roots.Any(_context.Local.IsReplaced)
+            )
+        )
         {
-            return CheckRoots() is not null
-                || Array.Exists(_tracker.Databases.Paths.ToArray(), database =>
-                    _context.Tree.TryFind(database, out _) && _context.Local.Stat(database).Kind == LocalKind.Missing
-                );
+            return null;
         }
-        catch (IOException)
-        {
-            return true;
-        }
+
+        Stop("A replicated directory was deleted from outside.");
+        return await Trash.RestoreAsync();
     }
 
     /// <summary>Estimates the size of the changes that the tree doesn't have yet. Thread-safe.</summary>

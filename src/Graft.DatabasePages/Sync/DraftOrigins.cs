@@ -88,11 +88,15 @@ internal sealed class DraftOrigins(
             ? entry
             : null;
 
-    private bool CanMove(TreePath source) =>
-        AllowsMoves
-        && !source.IsRoot
-        && !tracker.IsIgnored(source, isDirectory: false)
-        && !tracker.IsDeletionDelayed(source, isScanned: false);
+    // The trash needs the entry of an outside deletion, even if a new file has got its inode number.
+    private bool CanMove(TreePath source)
+    {
+        tracker.Refresh();
+        return AllowsMoves
+            && !source.IsRoot
+            && !tracker.IsIgnored(source, isDirectory: false)
+            && !tracker.Removals.IsOutside(source);
+    }
 
     // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.
     private bool IsWorthMoving(TreePath source, TreePath directory)

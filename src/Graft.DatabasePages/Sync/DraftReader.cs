@@ -150,7 +150,7 @@ internal sealed class DraftReader
             parent.InheritedPathOf(path) is { } inherited
             && _context.Tree.TryFind(inherited, out old)
             && Draft.FindByOrigin(inherited) is null;
-        if (TryReadAbsent(parent, path, status, old, isScanned))
+        if (TryReadAbsent(parent, path, status, old))
         {
             return;
         }
@@ -198,7 +198,7 @@ internal sealed class DraftReader
     }
 
     // Handles a path that has no contents to replicate.
-    private bool TryReadAbsent(DraftNode parent, TreePath path, LocalStatus status, TreeEntry old, bool isScanned)
+    private bool TryReadAbsent(DraftNode parent, TreePath path, LocalStatus status, TreeEntry old)
     {
         bool isMissing = status.Kind is LocalKind.Missing or LocalKind.Special;
         bool wasDirectory = old.Kind == TreeEntryKind.Directory;
@@ -222,7 +222,7 @@ internal sealed class DraftReader
         }
         else if (isMissing)
         {
-            isKept = old.Kind != TreeEntryKind.Free && _tracker.IsDeletionDelayed(path, isScanned);
+            isKept = false;
             if (status.Kind == LocalKind.Special && _skipped.Length < SkippedMax && !_skipped.Contains(path))
             {
                 _skipped = [.. _skipped, path];

@@ -9,6 +9,7 @@ internal sealed class Publication
 {
     private readonly SyncContext _context;
     private readonly TreeDraft _draft;
+    private readonly TrashPlan? _trash;
     private readonly List<PlannedOperation> _removals = [];
     private readonly List<PlannedOperation> _placements = [];
     private readonly HashSet<DraftNode> _aboveMoves = [];
@@ -18,9 +19,9 @@ internal sealed class Publication
     private int _touchedDirectories;
 
     /// <exception cref="BatchRefusedException">The tree would exceed a limit.</exception>
-    internal Publication(SyncContext context, TreeDraft draft)
+    internal Publication(SyncContext context, TreeDraft draft, TrashPlan? trash = null)
     {
-        (_context, _draft) = (context, draft);
+        (_context, _draft, _trash) = (context, draft, trash);
         Nodes = [.. draft.Top.Walk().Skip(1)];
         foreach (DraftNode moved in Nodes.Where(IsMoved))
         {
@@ -33,11 +34,17 @@ internal sealed class Publication
         Array.ForEach(Nodes, Plan);
 
         // An entry must leave a directory before that directory is moved or deleted.
-        Structure = [.. _removals.OrderByDescending(static each => each.Path.Bytes.Length), .. _placements];
+        Structure =
+        [
+            .. trash?.Directories ?? [],
+            .. _removals.OrderByDescending(static each => each.Path.Bytes.Length),
+            .. _placements,
+        ];
 
         // The tree applies a batch up to the first operation that it refuses, so the limit is checked in advance.
+        _added.InsertRange(0, trash?.Directories.Select(static each => each.Path) ?? []);
         long excess = context.Tree.EntryCount + (long)_added.Count - context.Limits.EntriesMax;
-        if (_added.Count > 0 && excess > 0 && excess > _replaced.Sum(CountDeleted))
+        if (_added.Count > 0 && excess > 0 && excess > _replaced.Sum(CountDeleted) - (trash?.MovedEntries ?? 0))
         {
             throw new BatchRefusedException(_added[^1], context.Limits.DescribeTooMany(_added[^1]));
         }
@@ -55,7 +62,8 @@ internal sealed class Publication
     internal bool IsEmpty => Structure.Count + Contents.Count == 0;
 
     /// <summary>Whether <see cref="Contents"/> only sets the times of directories, and nothing moves.</summary>
-    internal bool OnlyDeletes => _parked == 0 && Contents.Count == _touchedDirectories;
+    internal bool OnlyDeletes =>
+        _parked == 0 && _trash is not { IsEmpty: false } && Contents.Count == _touchedDirectories;
 
     private static bool IsMoved(DraftNode node) =>
         node.Origin is { } origin && origin != node.Parent!.InheritedPathOf(node.Path);
@@ -126,7 +134,11 @@ internal sealed class Publication
         }
 
         _replaced.Add(path);
-        _removals.Add(new(path, batch => batch.TryAddDelete(path)));
+        _removals.AddRange(
+            _trash is not null && node.Status.Kind == LocalKind.Missing
+                ? _trash.PlanRemoval(path, entry)
+                : [new(path, batch => batch.TryAddDelete(path))]
+        );
         return null;
     }
 

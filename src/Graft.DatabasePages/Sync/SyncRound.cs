@@ -37,6 +37,9 @@ internal sealed class SyncRound
     // The timestamp of the first round that has yielded since the last publication.
     private long? _yieldedSince;
 
+    // Whether the cluster has refused a batch since the last publication.
+    private bool _wasRefused;
+
     internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
     {
         (_context, _tracker) = (context, tracker);
@@ -48,6 +51,9 @@ internal sealed class SyncRound
     }
 
     internal DirectoryScanner Scanner { get; }
+
+    /// <summary>Receives what outside processes delete. Null during an import.</summary>
+    internal Trash? Trash { get; set; }
 
     /// <summary>Whether the cluster accepts no more changes from this run.</summary>
     internal bool IsRunOver { get; private set; }
@@ -111,13 +117,14 @@ internal sealed class SyncRound
                     _tracker.Confirm();
                     _files.Confirm();
                     _reader.Origins.AllowsMoves = true;
-                    _yieldedSince = null;
+                    (_yieldedSince, _wasRefused) = (null, false);
                     return null;
                 }
             }
         }
         catch (BatchRefusedException refused)
         {
+            _wasRefused = true;
             await AbortAsync(refused);
             await FreeSpaceAsync();
             TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
@@ -260,7 +267,12 @@ internal sealed class SyncRound
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
-        var publication = new Publication(_context, _reader.Draft);
+        // A full cluster refuses moves to the trash, so it gets the outside deletions once they are final.
+        TrashPlan? trash =
+            Trash is not null && (!_wasRefused || _tracker.Removals.HasRecent)
+                ? new TrashPlan(_context.Tree, _reader.Draft, _tracker, Trash.Folder)
+                : null;
+        var publication = new Publication(_context, _reader.Draft, trash);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
         // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
@@ -281,6 +293,11 @@ internal sealed class SyncRound
             fits ? commit : null
         );
         await (fits ? default : _sender.ApplyAsync(publication.Structure));
+        if (trash is { IsEmpty: false })
+        {
+            Trash!.OnAdded();
+        }
+
         Array.ForEach(publication.Nodes, Record);
         (_reader.Draft, _deletions) = (new TreeDraft(), null);
         return true;
@@ -324,8 +341,7 @@ internal sealed class SyncRound
     // A full disk accepts only deletions. The application's deletions may depend on its other changes.
     private async ValueTask FreeSpaceAsync()
     {
-        IEnumerable<PlannedOperation> outside = _tracker
-            .ListIndependentDeletions()
+        IEnumerable<PlannedOperation> outside = (_tracker.Removals.HasRecent ? [] : _tracker.Removals.ListIndependent())
             .Where(path => _context.Tree.TryFind(path, out _) && !_tracker.IsIgnored(path, isDirectory: false))
             .Select(static path => new PlannedOperation(path, batch => batch.TryAddDelete(path)));
         try

@@ -23,6 +23,9 @@ internal sealed class TrackedDatabases
 
     internal IEnumerable<TreePath> Paths => _databases.Select(static each => each.Key);
 
+    /// <summary>Whether a database was deleted without a release, even if a new file has its inode number.</summary>
+    internal bool HasDeleted => _databases.Any(static each => each.Value is { WasDeleted: true, File: not null });
+
     /// <param name="path">The database.</param>
     /// <param name="emptyAt">The tracker's sequence number if the file is empty, or else 0.</param>
     internal bool TryAdd(TreePath path, long emptyAt) => _databases.TryAdd(path, new Database(emptyAt, null));
@@ -41,7 +44,15 @@ internal sealed class TrackedDatabases
     {
         if (_databases.TryGetValue(path, out Database? known) && TryStat(path) is { Kind: not LocalKind.Missing } file)
         {
-            _databases.TryUpdate(path, known with { File = file }, known);
+            _databases.TryUpdate(path, known with { File = file, WasDeleted = false }, known);
+        }
+    }
+
+    internal void OnDeleted(TreePath path)
+    {
+        if (_databases.TryGetValue(path, out Database? known))
+        {
+            _databases.TryUpdate(path, known with { WasDeleted = true }, known);
         }
     }
 
@@ -72,5 +83,5 @@ internal sealed class TrackedDatabases
         }
     }
 
-    private sealed record Database(long EmptyAt, (LocalKind Kind, ulong Inode)? File);
+    private sealed record Database(long EmptyAt, (LocalKind Kind, ulong Inode)? File, bool WasDeleted = false);
 }

@@ -27,6 +27,8 @@ internal sealed class TreeMirror(SyncContext context)
 
     private ILocalTree Local => context.Local;
 
+    private MovedCopies Moved => field ??= new MovedCopies(context, BeginChange);
+
     /// <summary>Returns whether the tree has all of a root, and no run has bypassed it since the import.</summary>
     internal static bool IsComplete(ITreeReader tree, TreePath root) =>
         tree.TryFind(root, out TreeEntry entry)
@@ -51,12 +53,15 @@ internal sealed class TreeMirror(SyncContext context)
     {
         (_failure, _cancellation) = (null, cancellation);
         _mirrored.RemoveWhere(root => !IsComplete(context.Tree, root));
-        IReadOnlyList<TreePath> changed = context.Tree.ChangedSince(_cursor, out _cursor);
-        foreach (TreePath path in changed.Where(path => _mirrored.Contains(path.Root)))
-        {
-            Visit(path, isDeep: false);
-        }
-
+        TreePath[] changed =
+        [
+            .. context.Tree.ChangedSince(_cursor, out _cursor).Where(path => _mirrored.Contains(path.Root)),
+        ];
+        Array.ForEach(changed, path =>
+            Moved.Park(path, (old, status) => !IsIgnored(old, isDirectory: false) && MayDiscard(old, status))
+        );
+        Array.ForEach(changed, path => Visit(path, isDeep: false));
+        Array.ForEach(Moved.TakeUnused(), path => Visit(path, isDeep: false));
         TreePath[] added =
         [
             .. context.Roots.Where(root => !_mirrored.Contains(root) && IsComplete(context.Tree, root)),
@@ -115,6 +120,14 @@ internal sealed class TreeMirror(SyncContext context)
                 RemoveOrdinaryVersion(path, status);
                 break;
             case TreeEntryKind.File or TreeEntryKind.Link:
+                if (Moved.HasCopyFor(path))
+                {
+                    MakeRoom(path, status);
+                    Moved.Place(path);
+                    status = Local.Stat(path);
+                }
+
+                Moved.Remember(path, entry);
                 if (context.Manifest.IsCurrent(path, status, entry) && !context.Manifest.IsUnverified(status))
                 {
                     UpdateAttributes(path, entry, status);
@@ -125,7 +138,7 @@ internal sealed class TreeMirror(SyncContext context)
                 }
 
                 break;
-            case var _ when !path.IsRoot:
+            case var _ when !path.IsRoot && !Moved.IsParked(path):
                 Remove(path, status);
                 break;
         }

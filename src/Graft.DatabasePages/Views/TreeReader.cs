@@ -24,8 +24,13 @@ internal abstract class TreeReader : ITreeReader
     public TreePath? FindPath(int id, ulong version)
     {
         TreeView view = View;
-        return id < view.Nodes.Count && view.Nodes[id] is { } node && node.Version == version
-            ? view.PathOf(node)
+        return
+            id < view.Nodes.Count
+            && view.Nodes[id] is { } node
+            && node.Version == version
+            && view.PathOf(node) is var path
+            && path.Root != TreePath.Trash
+            ? path
             : null;
     }
 
@@ -33,7 +38,12 @@ internal abstract class TreeReader : ITreeReader
     {
         TreeView view = View;
         return view.Find(directory) is { } node
-            ? [.. node.Children.Select(child => (child.Key.ToArray(), view.EntryOf(view[child.Value])))]
+            ?
+            [
+                .. (directory.IsEmpty ? node.Children.Remove(TreePath.Trash.Bytes) : node.Children).Select(child =>
+                    (child.Key.ToArray(), view.EntryOf(view[child.Value]))
+                ),
+            ]
             : [];
     }
 

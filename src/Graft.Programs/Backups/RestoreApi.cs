@@ -160,7 +160,11 @@ internal sealed class RestoreApi(
     {
         await using FileStream bundle = File.OpenRead(path);
         ExcludePatterns excludes = ExcludePatterns.Parse(options.Excludes);
-        IEnumerable<TreeItem> items = TreeBundle.Read(bundle).Where(item => !IsExcluded(item, excludes));
+
+        // During a rolling upgrade, a node of release 0.4.0 includes the trash in its backups.
+        IEnumerable<TreeItem> items = TreeBundle
+            .Read(bundle)
+            .Where(item => item.Path.Root != TreePath.Trash && !IsExcluded(item, excludes));
         Dictionary<TreePath, TreeEntryKind> kinds = await Task.Run(
             () =>
             {

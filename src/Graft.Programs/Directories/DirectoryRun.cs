@@ -35,6 +35,12 @@ internal sealed class DirectoryRun : IDisposable
     /// <summary>The root that was replaced from outside during the run, if any.</summary>
     internal TreePath? Replaced { get; private set; }
 
+    /// <summary>Copies an abandoned folder of the trash to a place where the operator can find it.</summary>
+    internal required Action<TreePath, CancellationToken> SaveAbandoned { get; init; }
+
+    /// <summary>Called with the entries that returned to the tree after a wipe.</summary>
+    internal required Action<TreePath[]> Restored { get; init; }
+
     /// <summary>
     /// Runs work that blocks on files, without ever continuing on the thread that completed an await.
     /// </summary>
@@ -69,17 +75,27 @@ internal sealed class DirectoryRun : IDisposable
             Replaced = root;
             foreign(root);
         };
-        _loops = Task.WhenAll(GuardAsync(PollAsync, fail), RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)));
+        _loops = Task.WhenAll(
+            GuardAsync(PollAsync, fail),
+            RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)),
+            Task.Run(ReleaseAbandoned, CancellationToken.None)
+        );
     }
 
     /// <inheritdoc cref="DirectorySync.EndAsync"/>
     internal async Task EndAsync(bool mayFlush)
     {
-        // The application may have exited because of an rm -rf that is still under way, so the delay applies here too.
-        while (mayFlush && !_aborted.IsCancellationRequested && !_hasFailed && Sync.HasDeferredDeletions)
+        // The application may have exited because of an rm -rf that is still under way.
+        long started = TimeProvider.System.GetTimestamp();
+        while (
+            mayFlush
+            && !_aborted.IsCancellationRequested
+            && !_hasFailed
+            && Sync.MayBecomeWiped()
+            && TimeProvider.System.GetElapsedTime(started) < Trash.RetentionMax
+        )
         {
             await Task.Delay(PollInterval, CancellationToken.None);
-            mayFlush = !Sync.IsDamaged();
         }
 
         if (!mayFlush)
@@ -92,7 +108,11 @@ internal sealed class DirectoryRun : IDisposable
         Sync.Replaced = root => Replaced = root;
         try
         {
-            mayFlush = !_aborted.IsCancellationRequested && !_hasFailed && Replaced is null;
+            mayFlush =
+                !await RunIsolatedAsync(UndoWipeAsync)
+                && !_aborted.IsCancellationRequested
+                && !_hasFailed
+                && Replaced is null;
             if (await RunIsolatedAsync(() => Sync.EndAsync(mayFlush, _aborted.Token)) is { } failure)
             {
                 Log.Warns(_logger, $"The application's last changes to its files were not replicated. {failure}");
@@ -101,6 +121,51 @@ internal sealed class DirectoryRun : IDisposable
         catch (OperationCanceledException)
         {
             // The mirror moves the files that weren't replicated aside.
+        }
+    }
+
+    // Returns whether there was a wipe.
+    private async Task<bool> UndoWipeAsync()
+    {
+        try
+        {
+            if (await Sync.UndoWipeAsync() is not { } restored)
+            {
+                return false;
+            }
+
+            Restored(restored);
+        }
+        catch (BatchRefusedException refused)
+        {
+            Log.Warns(
+                _logger,
+                $"Could not restore the files that were deleted from outside. {refused.Message.TrimEnd('.')}. The "
+                    + "machine that runs the application next saves a copy of them, which graft doctor shows."
+            );
+        }
+
+        return true;
+    }
+
+    private void ReleaseAbandoned()
+    {
+        try
+        {
+            Array.ForEach(Sync.Trash.Abandoned, folder => SaveAbandoned(folder, _stopping.Token));
+            Sync.Trash.ReleaseAbandoned();
+        }
+        catch (OperationCanceledException)
+        {
+            // The next run saves the files.
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            Log.Warns(
+                _logger,
+                $"Could not save a copy of the files that were deleted from outside. {exception.Message} The cluster "
+                    + "keeps them, and Graft tries again when the application restarts."
+            );
         }
     }
 

@@ -54,6 +54,7 @@ internal sealed class ProgramDirectories : IDisposable
     {
         (_roots, _logger) = (roots, logger);
         _aside = new AsideFolder(home, TimeProvider.System, Report);
+        Restorations = new RestorationReport(home, TimeProvider.System, message => Log.Warns(logger, message));
         _local = new LinuxLocalTree(roots) { Aside = _aside };
         var patterns = ExcludePatterns.Parse(excludes);
         TreePath? data = ProgramRoot.FindTreePath(roots, PhysicalPath.Resolve(home)) is { } inside
@@ -92,6 +93,8 @@ internal sealed class ProgramDirectories : IDisposable
 
     /// <summary>This node's replica.</summary>
     internal ITreeReader Tree => _context.Tree;
+
+    internal RestorationReport Restorations { get; }
 
     public void Dispose()
     {
@@ -191,7 +194,9 @@ internal sealed class ProgramDirectories : IDisposable
             sync?.Problem ?? _mirrorFailure,
             string.Join(
                 '\n',
-                ((string[])[.. notes, unwatched, mounted, links, skipped]).Where(static note => note.Length > 0)
+                ((string[])[Restorations.Note, .. notes, unwatched, mounted, links, skipped]).Where(static note =>
+                    note.Length > 0
+                )
             )
         );
     }
@@ -293,7 +298,13 @@ internal sealed class ProgramDirectories : IDisposable
                 sync = new DirectorySync(_context, run);
                 return sync.BeginAsync(cancellation);
             });
-            return failure is null ? _run = new DirectoryRun(sync!, _logger, leading) : throw new IOException(failure);
+            return failure is null
+                ? _run = new DirectoryRun(sync!, _logger, leading)
+                {
+                    SaveAbandoned = (folder, stop) => _aside.AddDeleted(Tree, folder, stop),
+                    Restored = Restorations.Add,
+                }
+                : throw new IOException(failure);
         }
         catch
         {

@@ -17,10 +17,11 @@ internal sealed class ProgramMeter : IDisposable
 
     /// <param name="node">This node.</param>
     /// <param name="read">Returns the application's part of this node's health report.</param>
-    internal ProgramMeter(NodeId node, Func<NodeVitals> read)
+    /// <param name="wasRestored">Returns whether this machine reports the restoration of a wiped directory.</param>
+    internal ProgramMeter(NodeId node, Func<NodeVitals> read, Func<bool> wasRestored)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
-        ObserveVitals(read);
+        ObserveVitals(read, wasRestored);
         _responseWait = _meter.CreateHistogram(
             "graft.program.response.wait.duration",
             "s",
@@ -65,7 +66,7 @@ internal sealed class ProgramMeter : IDisposable
         Interlocked.Add(ref _syncFailures, hasFailed ? 1 : 0);
     }
 
-    private void ObserveVitals(Func<NodeVitals> read)
+    private void ObserveVitals(Func<NodeVitals> read, Func<bool> wasRestored)
     {
         _meter.CreateObservableGauge(
             "graft.program.up",
@@ -97,6 +98,11 @@ internal sealed class ProgramMeter : IDisposable
             "graft.program.files.set_aside",
             () => read().ProgramUnreplicatedFiles ?? 0,
             description: "Files set aside on this machine because their data may not have been replicated."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.files.restored",
+            () => wasRestored() ? 1 : 0,
+            description: "1 if this machine has restored a deleted directory and the report still exists, else 0."
         );
     }
 }

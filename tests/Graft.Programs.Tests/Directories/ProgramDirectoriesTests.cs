@@ -137,7 +137,7 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_deletion_by_the_application_precedes_its_commit_and_one_from_outside_waits()
+    public async Task All_deletions_precede_a_commit_and_a_wipe_undoes_those_from_outside()
     {
         _first.Write("session", "1");
         _first.Write("other", "2");
@@ -154,8 +154,33 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
         Directory.Delete(_first.Root.Path);
         await stopping;
 
-        Assert.Equal((null, "2"), (session, other));
+        Assert.Equal((null, null, null), (session, other, ReadTree("session")));
         Assert.Equal(("2", "3"), (ReadTree("other"), ReadTree("moved/file")));
+        string report = Path.Join(_first.Home, "restored-files.txt");
+        Assert.Contains(report, _first.Directories.Describe().Notes, StringComparison.Ordinal);
+        Assert.Contains("  data/other", await File.ReadAllLinesAsync(report, TestContext.Current.CancellationToken));
+        File.Delete(report);
+        Assert.Empty(_first.Directories.Describe().Notes);
+    }
+
+    [Fact]
+    public async Task An_outside_deletion_survives_a_failover_and_the_next_machine_saves_a_copy()
+    {
+        var purged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _first.Write("album/photo", "1");
+        await _first.StartAsync();
+        File.Delete(_first["album/photo"]);
+        await _first.CommitAsync();
+        await _first.Directories.EndRunAsync(mayFlush: false);
+
+        _log.Applied = () => _ = !_log.Machine.Tree.TryFind(TreePath.Trash, out _) && purged.TrySetResult();
+        await _second.StartAsync();
+        await purged.Task.WaitAsync(TestContext.Current.CancellationToken);
+
+        Assert.False(File.Exists(_second["album/photo"]));
+        Assert.Equal("1", _second.ReadAside()["album/photo"]);
+        Assert.Equal(0, _second.Directories.Describe().SetAside);
+        Assert.Contains("deleted-in-run", _second.Directories.Describe().Notes, StringComparison.Ordinal);
     }
 
     [Fact]

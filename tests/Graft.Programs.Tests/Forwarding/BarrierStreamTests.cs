@@ -77,6 +77,49 @@ public sealed class BarrierStreamTests : IDisposable
         Assert.Equal(1, _barrier.Waits);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("The disk is full.")]
+    public async Task The_bytes_that_arrive_during_a_barrier_share_the_next_one(string? failure)
+    {
+        const string Head = Ok + "Content-Length: 2000000\r\n\r\n";
+        TaskCompletionSource<string?> first = new();
+        TaskCompletionSource<string?> second = new();
+        byte[] buffer = new byte[2_000_000];
+        await _stream.WriteAsync(new byte[1], Cancellation);
+        Array.ForEach([Head, .. Enumerable.Repeat(new string('x', 4000), 500)], _output.Enqueue);
+
+        _barrier.Outcome = first.Task;
+        Task<int> head = _stream.ReadAsync(buffer, Cancellation).AsTask();
+        Assert.Equal((false, 0), (head.IsCompleted, _output.Count));
+        _barrier.Outcome = second.Task;
+        first.SetResult(null);
+        Assert.Equal(Head.Length, await head);
+        Task body = _stream.ReadExactlyAsync(buffer, Cancellation).AsTask();
+        Assert.False(body.IsCompleted);
+        second.SetResult(failure);
+
+        Assert.Equal(failure is not null, await Record.ExceptionAsync(() => body) is IOException);
+        Assert.Equal(failure is null ? buffer.Length : 0, buffer.AsSpan().Count((byte)'x'));
+        Assert.Equal((2, 1), (_barrier.Waits, _reported.Count));
+    }
+
+    [Fact]
+    public async Task A_pending_barrier_buffers_a_bounded_part_of_the_response()
+    {
+        const int Parts = 2 * ReadAheadWindow.BytesMax / 4096;
+        using var abort = new CancellationTokenSource();
+        await _stream.WriteAsync(new byte[1], Cancellation);
+        Array.ForEach([Ok + "\r\n", .. Enumerable.Repeat(new string('x', 4096), Parts)], _output.Enqueue);
+        _barrier.Outcome = new TaskCompletionSource<string?>().Task;
+
+        Task<int> reading = _stream.ReadAsync(new byte[1], abort.Token).AsTask();
+        await abort.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
+        Assert.InRange(_output.Count, Parts / 2, Parts - 1);
+    }
+
     private static string Expand(string response) =>
         response.Replace("ZEROS", new string('0', 500), StringComparison.Ordinal);
 
@@ -101,12 +144,14 @@ public sealed class BarrierStreamTests : IDisposable
 
         internal int Waits { get; private set; }
 
+        internal Task<string?> Outcome { get; set; } = Task.FromResult<string?>(null);
+
         public override long GetTimestamp() => Waits;
 
         public ValueTask<string?> WaitAsync(CancellationToken cancellation)
         {
             Waits++;
-            return default;
+            return new(Outcome);
         }
     }
 

@@ -22,7 +22,7 @@ public sealed class HintTests : IDisposable
             "-B",
             "-c",
             """
-            import os, threading
+            import ctypes, os, threading
             def work():
                 os.mkdir("current/a")
                 with open("current/a/../a/new", "x") as file: os.fsync(file)
@@ -35,6 +35,7 @@ public sealed class HintTests : IDisposable
                 os.unlink("current/dangling")
                 os.mkdir("current/b")
                 os.rmdir("current/b/")
+                ctypes.CDLL(None).renameat2(directory, b"renamed", directory, b"table", 2)
             threading.Thread(target=work).start()
             print(os.getpid())
             """
@@ -52,6 +53,8 @@ public sealed class HintTests : IDisposable
                 "Removing site/a/new",
                 "Removing site/dangling",
                 "Removing site/b",
+                "Removing site/a/renamed",
+                "Removing site/a/table",
             ],
             node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
         );

@@ -145,10 +145,14 @@ internal sealed partial class FileWorld
         {
             History = new DirectoryHistory(active.Files, _log),
             DatabaseShare = _databases,
+
+            // An operator frees a full disk by deleting files, so those deletions overtake the refused changes.
+            OutsideShare = _refusals == 0 ? 400 : 0,
         };
         rebuilt.ForEach(application.AddDatabase);
         application.History.Record();
         sync.IdentifyDatabases();
+        sync.Trash.ReleaseAbandoned();
         _run = new ActiveRun(active, sync, application, run);
         _run.Supervisor.Settling = () => DeliverHints(_run!);
         sync.Application = _run.Supervisor;
@@ -164,6 +168,11 @@ internal sealed partial class FileWorld
         Syncs += _run.Syncs.Confirmed;
         (active.Files.Interleave, _run) = (null, null);
         application.Exit();
+        await EndRunAsync(active, sync, application);
+    }
+
+    private async Task EndRunAsync(Machine active, DirectorySync sync, ModelApplication application)
+    {
         bool isClean = _commandsUntilCrash == int.MaxValue;
         _commandsUntilCrash = int.MaxValue;
         Note(isClean ? "stop" : "crash");
@@ -173,6 +182,14 @@ internal sealed partial class FileWorld
             Array.ForEach([.. application.Databases], active.Files.Delete);
             Boot(active);
             return;
+        }
+
+        if (isClean && _random.Chance(300))
+        {
+            Note("wipe");
+            sync.Application = null;
+            await new ModelWipe(active.Files, sync, _log, _clock).RunAsync(_random);
+            isClean = false;
         }
 
         ModelCheck.True(await sync.EndAsync(isClean, CancellationToken.None) is null, "the last round must succeed");

@@ -36,6 +36,9 @@ internal sealed partial class ModelApplication
     /// <summary>The share of the steps that concern databases in the directory, per thousand.</summary>
     internal int DatabaseShare { get; init; }
 
+    /// <summary>The share of the deletions that an outside process makes, per thousand.</summary>
+    internal int OutsideShare { get; init; }
+
     internal void Step()
     {
         _files.EndCall();
@@ -315,10 +318,15 @@ internal sealed partial class ModelApplication
             return;
         }
 
+        bool isOutside = _random.Chance(OutsideShare);
         foreach (ModelInode inode in top.Walk().Reverse().ToArray())
         {
-            _note($"delete {inode.Path}");
-            Hint(FileHint.Removing, inode.Path);
+            _note($"delete {inode.Path}{(isOutside ? " from outside" : "")}");
+            if (!isOutside)
+            {
+                Hint(FileHint.Removing, inode.Path);
+            }
+
             _files.Delete(inode);
         }
     }

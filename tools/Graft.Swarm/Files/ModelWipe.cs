@@ -1,0 +1,54 @@
+using System.IO.Hashing;
+using Graft.Consensus;
+using Graft.DatabasePages;
+
+namespace Graft.Swarm;
+
+/// <summary>Deletes the directories from outside during several rounds, and checks that Graft restores them.</summary>
+internal sealed class ModelWipe(ModelFileSystem files, DirectorySync sync, LocalPageLog log, ModelClock clock)
+{
+    internal async Task RunAsync(SeededRandom random)
+    {
+        // The earlier outside deletions become final, and must not return.
+        for (int i = 0; i < 3; i++)
+        {
+            await WorkAfterAsync(Trash.RetentionMax);
+        }
+
+        ModelCheck.True(!log.Machine.Tree.TryFind(sync.Trash.Folder, out _), "the trash must be emptied");
+        string[] before = DescribeTree();
+        foreach (ModelInode inode in files.Walk().Reverse().ToArray())
+        {
+            if (inode is { Parent: not null, Children.Count: 0, IsSqlite: false })
+            {
+                files.Delete(inode);
+                await (random.Chance(400) ? WorkAfterAsync(TimeSpan.FromSeconds(1)) : Task.CompletedTask);
+            }
+        }
+
+        files.IsWiped = true;
+        await sync.UndoWipeAsync();
+        files.IsWiped = false;
+        string[] after = DescribeTree();
+        ModelCheck.True(
+            before.SequenceEqual(after, StringComparer.Ordinal),
+            $"a wipe must be undone: before {string.Join(' ', before)}; after {string.Join(' ', after)}"
+        );
+    }
+
+    private async Task WorkAfterAsync(TimeSpan pause)
+    {
+        sync.Poll();
+        clock.Advance(pause);
+        sync.Poll();
+        await sync.WorkAsync(CancellationToken.None);
+    }
+
+    private string[] DescribeTree() =>
+        [
+            .. log.ListTree(default)
+                .Select(each =>
+                    $"{each.Path}:{each.Entry.Attributes.Mode}:{XxHash32.HashToUInt32(log.Read(each.Path)):x}"
+                ),
+        ];
+}
