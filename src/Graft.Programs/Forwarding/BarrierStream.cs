@@ -18,6 +18,9 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
 {
     private const int ReadBytesMin = 4 << 10;
 
+    // The shared pool keeps only a few dozen arrays of each size, so a large window needs large ones.
+    private const int LargeSegmentBytes = 1 << 20;
+
     private static readonly PipeOptions BufferOptions = new(pauseWriterThreshold: 0, minimumSegmentSize: 64 << 10);
 
     // Never completed, because a read may outlive this stream. The garbage collector frees what is left unread.
@@ -26,6 +29,7 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
     private volatile bool _hasRequest;
     private ResponseFraming? _response;
     private TimeSpan _waited;
+    private int _spareBytes;
 
     // The operations in progress, which continue between two reads of this stream.
     private Task<int>? _reading;
@@ -71,8 +75,7 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
             }
             else if (_reading is null && !_isClosed && (IsDrained || MayReadAhead()))
             {
-                _target = _buffer.Writer.GetMemory(ReadBytesMin);
-                _reading = Inner.ReadAsync(_target, CancellationToken.None).AsTask();
+                BeginRead();
             }
             else if (_released > 0 || (_isClosed && IsDrained))
             {
@@ -113,6 +116,13 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
         _waited += _waiting is null ? TimeSpan.Zero : time.GetElapsedTime(started);
     }
 
+    private void BeginRead()
+    {
+        bool isLarge = _spareBytes < ReadBytesMin && _window.Bytes > LargeSegmentBytes;
+        _target = _buffer.Writer.GetMemory(isLarge ? LargeSegmentBytes : ReadBytesMin);
+        _reading = Inner.ReadAsync(_target, CancellationToken.None).AsTask();
+    }
+
     private void OnReceived(int count)
     {
         if (_response is null && count > 0 && !_hasRequest)
@@ -130,7 +140,7 @@ internal sealed class BarrierStream(Stream inner, IFileBarrier barrier, TimeProv
         }
 
         _buffer.Writer.Advance(count);
-        _target = default;
+        (_spareBytes, _target) = (_target.Length - count, default);
     }
 
     private void BeginBarrier()
