@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Graft.Network;
+using Graft.Programs;
 
 namespace Graft.Cli;
 
@@ -17,6 +18,9 @@ internal static class ProgramText
         }
 
         Condition state = health.Conditions.First(static each => each.Kind == ApplicationRules.Application);
+        bool wasRestored = health.Conditions.Any(static each =>
+            each.Reason.Contains(RestorationReport.Summary, StringComparison.Ordinal)
+        );
         return "application "
             + PlainText.Of(
                 state.State == ConditionState.Unknown
@@ -26,7 +30,8 @@ internal static class ProgramText
             + (health.Fails(ApplicationRules.Moving) ? ", and is about to move to the leader" : "")
             + (verdict.Restarts > 0 ? $"   {Words.Count(verdict.Restarts, "restart")}" : "")
             + (verdict.State is ProgramState.Standby or ProgramState.Waiting ? $"; {Condition.SeeDoctor}" : "")
-            + $"\n{string.Concat(health.Conditions.Select(ProblemOf))}";
+            + $"\n{string.Concat(health.Conditions.Select(ProblemOf))}"
+            + (wasRestored ? $"a directory was deleted from outside and restored; {Condition.SeeDoctor}\n" : "");
     }
 
     /// <summary>Returns the application's state as it appears in JSON, or null if there is no application.</summary>

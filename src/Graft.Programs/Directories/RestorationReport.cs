@@ -9,7 +9,8 @@ namespace Graft.Programs;
 /// <param name="warn">Logs a warning.</param>
 internal sealed class RestorationReport(string home, TimeProvider time, Action<string> warn)
 {
-    private const string Summary =
+    /// <summary>The beginning of the note, by which <c>graft status</c> recognizes it.</summary>
+    internal const string Summary =
         "A replicated directory was deleted or replaced from outside, so Graft restored the cluster's files, "
         + "including those that outside processes had deleted up to a minute earlier.";
 
