@@ -176,7 +176,7 @@ groups:
       - alert: GraftApplicationFilesRestored
         expr: graft_program_files_restored > 0
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} has restored a directory that was deleted from outside: run graft doctor" }
+        annotations: { summary: "{{ $labels.instance }} has restored files that were deleted from outside: run graft doctor" }
 
       - alert: GraftApplicationFilesSetAside
         expr: graft_health_node_condition{graft_condition="application-aside"} > 0

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Graft.Supervisor;
 
 /// <summary>
@@ -43,6 +45,29 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool report
             int number = (int)(file.Identity.Number & int.MaxValue);
             node.SendHint(HintKind.Linked, number, _treePath.AsSpan(0, length), isCounted: true);
         }
+    }
+
+    /// <summary>Records an <c>unlink</c> or <c>rmdir</c>, unless it will fail on a directory with entries.</summary>
+    /// <remarks>The node would attribute an outside deletion of those entries to the application.</remarks>
+    internal void OnDelete(int thread, CallerPath path)
+    {
+        try
+        {
+            if (
+                path.Status.Kind == FileKind.Directory
+                && roots.TryGetTreePath(path.Real, _treePath, out _)
+                && Directory.EnumerateFileSystemEntries(Encoding.UTF8.GetString(path.Real)).Any()
+            )
+            {
+                return;
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The directory may be empty.
+        }
+
+        OnRemove(thread, path);
     }
 
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);

@@ -128,7 +128,7 @@ internal sealed class PathCalls(
         }
         else if (MayReplace(call, _path) && TryRelease(call, _path))
         {
-            files.OnRemove(call.Process, _path);
+            files.OnDelete(call.Process, _path);
             tracker?.OnReplace(_path);
             listener.Continue(call.Id);
         }
@@ -145,7 +145,7 @@ internal sealed class PathCalls(
                 return;
             }
 
-            files.OnRemove(call.Process, _path);
+            files.OnDelete(call.Process, _path);
             tracker?.OnReplace(_path);
         }
 

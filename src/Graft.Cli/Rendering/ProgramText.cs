@@ -31,7 +31,7 @@ internal static class ProgramText
             + (verdict.Restarts > 0 ? $"   {Words.Count(verdict.Restarts, "restart")}" : "")
             + (verdict.State is ProgramState.Standby or ProgramState.Waiting ? $"; {Condition.SeeDoctor}" : "")
             + $"\n{string.Concat(health.Conditions.Select(ProblemOf))}"
-            + (wasRestored ? $"a directory was deleted from outside and restored; {Condition.SeeDoctor}\n" : "");
+            + (wasRestored ? $"files were deleted from outside and restored; {Condition.SeeDoctor}\n" : "");
     }
 
     /// <summary>Returns the application's state as it appears in JSON, or null if there is no application.</summary>

@@ -99,7 +99,8 @@ internal sealed class TreeBatch(int commandBytesMax)
 
     /// <summary>Moves an entry with everything inside it, replacing whatever is at the target.</summary>
     internal bool TryAddMove(TreePath from, TreePath to) =>
-        TryBegin(TreeOperationKind.Move, SizeOf(from) + SizeOf(to)) && Put(from).Put(to).End();
+        TryBegin(TreeOperationKind.Move, SizeOf(from) + SizeOf(to), leavesTrash: from.Root == TreePath.Trash)
+        && Put(from).Put(to).End();
 
     /// <summary>Deletes an entry with everything inside it. A missing path is not an error.</summary>
     internal bool TryAddDelete(TreePath path) => TryBegin(TreeOperationKind.Delete, SizeOf(path)) && Put(path).End();
@@ -170,7 +171,7 @@ internal sealed class TreeBatch(int commandBytesMax)
 
     private static int SizeOf(TreePath path) => sizeof(ushort) + path.Bytes.Length;
 
-    private bool TryBegin(TreeOperationKind kind, int bytes)
+    private bool TryBegin(TreeOperationKind kind, int bytes, bool leavesTrash = false)
     {
         if (Count == OperationsMax || 1L + bytes > _bytesMax - Length)
         {
@@ -178,7 +179,7 @@ internal sealed class TreeBatch(int commandBytesMax)
         }
 
         HasOnlyWrites &= kind == TreeOperationKind.Write;
-        _onlyFreesSpace &= kind is TreeOperationKind.Delete or TreeOperationKind.Discard;
+        _onlyFreesSpace &= leavesTrash || kind is TreeOperationKind.Delete or TreeOperationKind.Discard;
         _operations.GetSpan(1 + bytes)[0] = (byte)kind;
         _operations.Advance(1);
         return true;

@@ -21,6 +21,7 @@ internal sealed class TreeBatchReader
     internal static int LengthOf(ReadOnlySpan<byte> batch) => BinaryPrimitives.ReadInt32LittleEndian(batch[11..]);
 
     /// <summary>Returns whether a command is an uncompressed batch that only deletes and discards.</summary>
+    /// <remarks>Moves out of the trash also count, because the application can't start before them.</remarks>
     internal static bool FreesSpace(ReadOnlyMemory<byte> command)
     {
         if (!IsBatch(command.Span) || command.Span[10] != (byte)PagePacking.None)
@@ -32,7 +33,12 @@ internal sealed class TreeBatchReader
         bool freesSpace = reader.TryBegin(command);
         while (freesSpace && !reader.IsAtEnd)
         {
-            freesSpace = reader.TryRead() is { Kind: TreeOperationKind.Delete or TreeOperationKind.Discard };
+            freesSpace =
+                reader.TryRead() is { } operation
+                && (
+                    operation.Kind is TreeOperationKind.Delete or TreeOperationKind.Discard
+                    || (operation.Kind == TreeOperationKind.Move && operation.Path.Root == TreePath.Trash)
+                );
         }
 
         return freesSpace;

@@ -153,6 +153,7 @@ internal sealed partial class ChangeTracker : IDisposable
         {
             long nowNs = _context.NowNs;
             Drain();
+            Removals.BeginPass();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
             MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
@@ -187,10 +188,10 @@ internal sealed partial class ChangeTracker : IDisposable
             _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
             foreach (TreePath path in _dirty.Keys)
             {
+                Removals.Confirm(path);
                 if (!_fresh.Contains(path))
                 {
                     _dirty.Remove(path);
-                    Removals.Confirm(path);
                 }
             }
 

@@ -209,7 +209,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             Sweep();
         }
 
-        await (Trash.IsPurgeDue && !IsWiped() ? Trash.PurgeAsync() : default);
+        // IsWiped processes the queued events, which can postpone the purge.
+        await (Trash.IsPurgeDue && !IsWiped() && Trash.IsPurgeDue ? Trash.PurgeAsync() : default);
         await StageSliceAsync(cancellation);
     }
 
@@ -243,9 +244,11 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         try
         {
+            _tracker.Refresh();
+            bool isFinal = !Trash.IsUndecided;
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
             _isComplete = mayFlush && failure is null;
-            await (_isComplete && Trash.IsPurgeDue ? Trash.PurgeAsync() : default);
+            await (_isComplete && isFinal && !IsWiped() ? Trash.PurgeAsync() : default);
             return failure;
         }
         finally
@@ -267,27 +270,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <summary>Returns whether outside deletions may still turn out to be a wipe. Thread-safe.</summary>
     internal bool MayBecomeWiped() => CheckRoots() is null && !IsWiped() && Trash.IsUndecided;
 
-    /// <summary>After a wipe, stops the replication and undoes the recent outside deletions.</summary>
-    /// <returns>The entries that returned to the tree, or null if no directory was wiped.</returns>
-    /// <exception cref="BatchRefusedException">Some entries may still be in the trash.</exception>
-    internal async Task<TreePath[]?> UndoWipeAsync()
-    {
-        // The loss of only a database is reported when that database is rebuilt.
-        if (
-            !IsWiped()
-            || !(
-                Trash.IsUndecided
-                || _context.Tree.TryFind(Trash.Folder, out _)
-                || _context.Roots.Any(_context.Local.IsReplaced)
-            )
-        )
-        {
-            return null;
-        }
-
-        Stop("A replicated directory was deleted from outside.");
-        return await Trash.RestoreAsync();
-    }
+    /// <summary>Returns whether a wipe has affected more than a database, whose rebuild has its own report.</summary>
+    internal bool HasLostFiles() =>
+        IsWiped() && (Trash.IsUndecided || Trash.Exists || _context.Roots.Any(_context.Local.IsReplaced));
 
     /// <summary>Estimates the size of the changes that the tree doesn't have yet. Thread-safe.</summary>
     internal long CountPendingBytes() =>

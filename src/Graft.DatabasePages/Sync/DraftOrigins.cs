@@ -95,7 +95,7 @@ internal sealed class DraftOrigins(
         return AllowsMoves
             && !source.IsRoot
             && !tracker.IsIgnored(source, isDirectory: false)
-            && !tracker.Removals.IsOutside(source);
+            && tracker.Removals.IsOutside(source) == false;
     }
 
     // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.

@@ -23,7 +23,9 @@ internal sealed class Publication
     {
         (_context, _draft, _trash) = (context, draft, trash);
         Nodes = [.. draft.Top.Walk().Skip(1)];
-        foreach (DraftNode moved in Nodes.Where(IsMoved))
+        DraftNode[] moves = [.. Nodes.Where(static node => node.IsMoved)];
+        trash?.Follow(moves);
+        foreach (DraftNode moved in moves)
         {
             for (DraftNode? above = moved.Parent; above is not null && _aboveMoves.Add(above); )
             {
@@ -36,15 +38,21 @@ internal sealed class Publication
         // An entry must leave a directory before that directory is moved or deleted.
         Structure =
         [
-            .. trash?.Directories ?? [],
+            .. trash?.Preparations ?? [],
             .. _removals.OrderByDescending(static each => each.Path.Bytes.Length),
             .. _placements,
         ];
 
         // The tree applies a batch up to the first operation that it refuses, so the limit is checked in advance.
-        _added.InsertRange(0, trash?.Directories.Select(static each => each.Path) ?? []);
+        _added.InsertRange(0, trash?.Directories ?? []);
         long excess = context.Tree.EntryCount + (long)_added.Count - context.Limits.EntriesMax;
-        if (_added.Count > 0 && excess > 0 && excess > _replaced.Sum(CountDeleted) - (trash?.MovedEntries ?? 0))
+        bool overflowsFirst =
+            trash is { Directories.Count: > 0 and var count }
+            && context.Tree.EntryCount + count > context.Limits.EntriesMax;
+        if (
+            overflowsFirst
+            || (_added.Count > 0 && excess > 0 && excess > _replaced.Sum(CountDeleted) - (trash?.MovedEntries ?? 0))
+        )
         {
             throw new BatchRefusedException(_added[^1], context.Limits.DescribeTooMany(_added[^1]));
         }
@@ -65,15 +73,12 @@ internal sealed class Publication
     internal bool OnlyDeletes =>
         _parked == 0 && _trash is not { IsEmpty: false } && Contents.Count == _touchedDirectories;
 
-    private static bool IsMoved(DraftNode node) =>
-        node.Origin is { } origin && origin != node.Parent!.InheritedPathOf(node.Path);
-
     private void Plan(DraftNode node)
     {
         (TreePath path, EntryAttributes attributes) = (node.Path, node.Status.Attributes);
         TreePath? overwritten = PlanRemoval(node);
         TreeEntry old = default;
-        if (node.Origin is { } origin && _context.Tree.TryFind(origin, out old) && IsMoved(node))
+        if (node.Origin is { } origin && _context.Tree.TryFind(origin, out old) && node.IsMoved)
         {
             TreePath parking = FindParking(origin.Root);
             _removals.Add(new(origin, batch => batch.TryAddMove(origin, parking)));

@@ -11,6 +11,7 @@ internal sealed class RemovalLedger(TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TreePath, Removal> _removals = [];
+    private long _pass;
 
     private enum Kind : byte
     {
@@ -28,10 +29,7 @@ internal sealed class RemovalLedger(TimeProvider time)
         {
             lock (_gate)
             {
-                long[] times = [.. from each in _removals.Values where each.IsOutside select each.Timestamp];
-                return times.Length > 0
-                    && time.GetElapsedTime(times.Max()) < Trash.QuietPeriod
-                    && time.GetElapsedTime(times.Min()) < Trash.RetentionMax;
+                return _removals.Values.Any(static each => each.IsRecent);
             }
         }
     }
@@ -49,13 +47,15 @@ internal sealed class RemovalLedger(TimeProvider time)
     /// <summary>Records that the last move from a path has ended inside the roots.</summary>
     internal void OnRenamed(TreePath path) => Add(path, hints: 0, Kind.Renamed);
 
-    /// <summary>Returns whether the application and renames fail to explain why an entry has left its path.</summary>
-    internal bool IsOutside(TreePath entry)
+    /// <summary>Returns whether an outside process has removed an entry, or null if there is no record.</summary>
+    /// <param name="entry">The entry's path.</param>
+    /// <param name="hasArrived">Recognizes a directory that exists elsewhere, so its move explains no loss.</param>
+    internal bool? IsOutside(TreePath entry, Func<TreePath, bool>? hasArrived = null)
     {
         lock (_gate)
         {
             // A directory takes its contents along when it moves, but must be empty to be deleted.
-            for (TreePath path = entry; !path.IsEmpty; path = path.Parent)
+            for (TreePath path = entry; !path.IsEmpty && hasArrived?.Invoke(path) != true; path = path.Parent)
             {
                 if (_removals.TryGetValue(path, out Removal removal) && (path == entry || removal.MayHaveMoved))
                 {
@@ -63,11 +63,25 @@ internal sealed class RemovalLedger(TimeProvider time)
                 }
             }
 
-            return true;
+            return null;
         }
     }
 
-    /// <summary>Lists the outside deletions that are unrelated to any other unpublished change.</summary>
+    /// <summary>Lists the other removals, each with whether its event preceded the current pass.</summary>
+    internal (TreePath Path, bool IsCaptured)[] ListDeliberate()
+    {
+        lock (_gate)
+        {
+            return
+            [
+                .. _removals
+                    .Where(static each => !each.Value.IsOutside)
+                    .Select(each => (each.Key, each.Value.Last != Kind.Announced && each.Value.Pass < _pass)),
+            ];
+        }
+    }
+
+    /// <summary>Lists the final outside deletions that are unrelated to any other unpublished change.</summary>
     internal TreePath[] ListIndependent()
     {
         lock (_gate)
@@ -75,7 +89,9 @@ internal sealed class RemovalLedger(TimeProvider time)
             return
             [
                 .. _removals
-                    .Where(static each => each.Value is { IsOutside: true, Last: Kind.DeletedIndependently })
+                    .Where(static each =>
+                        each.Value is { IsOutside: true, IsFinal: true, Last: Kind.DeletedIndependently }
+                    )
                     .Select(static each => each.Key),
             ];
         }
@@ -92,24 +108,45 @@ internal sealed class RemovalLedger(TimeProvider time)
         }
     }
 
-    /// <summary>Forgets the events of a path whose changes are published.</summary>
+    internal void BeginPass()
+    {
+        lock (_gate)
+        {
+            _pass++;
+        }
+    }
+
+    /// <summary>Forgets the events of a path if they preceded the current pass, which is published.</summary>
     internal void Confirm(TreePath path)
     {
         lock (_gate)
         {
-            if (_removals.Remove(path, out Removal removal) && removal.Hints > 0)
+            if (_removals.TryGetValue(path, out Removal removal) && removal.Pass < _pass)
             {
-                _removals[path] = new Removal(removal.Hints, Kind.Announced, removal.Timestamp, WasMoved: false);
+                _removals.Remove(path);
+                if (removal.Hints > 0)
+                {
+                    _removals[path] = removal with { Last = Kind.Announced, WasMoved = false };
+                }
             }
         }
     }
 
-    /// <summary>Drops the hints of calls that failed or had no event.</summary>
+    /// <summary>Makes outside deletions final, and drops the hints of calls that failed or had no event.</summary>
     /// <param name="unpublished">The age of the oldest change that may not be published.</param>
     internal void Expire(TimeSpan unpublished)
     {
         lock (_gate)
         {
+            KeyValuePair<TreePath, Removal>[] recent = [.. _removals.Where(static each => each.Value.IsRecent)];
+            if (
+                Array.TrueForAll(recent, each => time.GetElapsedTime(each.Value.Timestamp) >= Trash.QuietPeriod)
+                || Array.Exists(recent, each => time.GetElapsedTime(each.Value.Timestamp) >= Trash.RetentionMax)
+            )
+            {
+                Array.ForEach(recent, each => _removals[each.Key] = each.Value with { IsFinal = true });
+            }
+
             foreach ((TreePath path, Removal removal) in _removals)
             {
                 if (time.GetElapsedTime(removal.Timestamp) > unpublished + Trash.QuietPeriod)
@@ -131,15 +168,25 @@ internal sealed class RemovalLedger(TimeProvider time)
         {
             if (_removals.TryGetValue(path, out Removal old) || (hints != 0 && _removals.Count < PathsMax))
             {
-                bool wasMoved = old.WasMoved || kind == Kind.MovedOut;
-                _removals[path] = new Removal(old.Hints + hints, kind ?? old.Last, time.GetTimestamp(), wasMoved);
+                _removals[path] = new Removal(
+                    Math.Min(old.Hints + hints, 1),
+                    kind ?? old.Last,
+                    time.GetTimestamp(),
+                    kind is null ? old.Pass : _pass,
+                    old.WasMoved || kind == Kind.MovedOut
+                );
             }
         }
     }
 
-    // Hints is the number of hints minus the number of events.
-    private readonly record struct Removal(int Hints, Kind Last, long Timestamp, bool WasMoved)
+    // Hints is the number of hints minus the number of events. A second hint in a row shows that the first had no
+    // event, so the maximum is 1. Pass is that of the last event.
+    private readonly record struct Removal(int Hints, Kind Last, long Timestamp, long Pass, bool WasMoved)
     {
+        internal bool IsFinal { get; init; }
+
+        internal bool IsRecent => IsOutside && !IsFinal;
+
         internal bool IsOutside => Hints < 0 && Last != Kind.Renamed;
 
         internal bool MayHaveMoved => WasMoved || Hints > 0;

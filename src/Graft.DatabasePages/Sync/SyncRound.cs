@@ -125,6 +125,7 @@ internal sealed class SyncRound
         catch (BatchRefusedException refused)
         {
             _wasRefused = true;
+            Trash?.OnRefused();
             await AbortAsync(refused);
             await FreeSpaceAsync();
             TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
@@ -267,11 +268,9 @@ internal sealed class SyncRound
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
-        // A full cluster refuses moves to the trash, so it gets the outside deletions once they are final.
-        TrashPlan? trash =
-            Trash is not null && (!_wasRefused || _tracker.Removals.HasRecent)
-                ? new TrashPlan(_context.Tree, _reader.Draft, _tracker, Trash.Folder)
-                : null;
+        TrashPlan? trash = Trash is null
+            ? null
+            : new TrashPlan(_context.Tree, _reader.Draft, _tracker, Trash.IsUndecided, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
@@ -341,7 +340,8 @@ internal sealed class SyncRound
     // A full disk accepts only deletions. The application's deletions may depend on its other changes.
     private async ValueTask FreeSpaceAsync()
     {
-        IEnumerable<PlannedOperation> outside = (_tracker.Removals.HasRecent ? [] : _tracker.Removals.ListIndependent())
+        IEnumerable<PlannedOperation> outside = _tracker
+            .Removals.ListIndependent()
             .Where(path => _context.Tree.TryFind(path, out _) && !_tracker.IsIgnored(path, isDirectory: false))
             .Select(static path => new PlannedOperation(path, batch => batch.TryAddDelete(path)));
         try

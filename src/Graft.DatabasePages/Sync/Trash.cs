@@ -1,12 +1,13 @@
-using System.Globalization;
-
 namespace Graft.DatabasePages;
 
 /// <summary>
 /// Keeps what outside processes delete in a hidden root of the tree, until it is clear that the deletions aren't a
 /// <i>wipe</i>, such as an <c>rm -rf</c> of a root (docs/internals/directories.md).
 /// </summary>
-/// <remarks>In a run's folder, entries have their former paths. Only the properties are thread-safe.</remarks>
+/// <remarks>
+/// Entries have their former paths below that root. Only the run that added them can tell that there was no wipe, so
+/// the next run restores any that remain. Only the properties are thread-safe.
+/// </remarks>
 internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun run)
 {
     /// <summary>Deletions become final after this time without another one.</summary>
@@ -15,30 +16,68 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
     /// <summary>Deletions become final this long after the first one, even if they continue.</summary>
     internal static readonly TimeSpan RetentionMax = TimeSpan.FromMinutes(1);
 
+    private static readonly PlannedOperation Purge = new(default, static batch => batch.TryAddDelete(TreePath.Trash));
+
     private volatile Period? _period;
-    private volatile bool _isAbandonedReleased;
 
-    internal TreePath Folder { get; } =
-        TreePath.Trash.Child(TreePath.Of(run.Number.ToString(CultureInfo.InvariantCulture)).Bytes.Span);
-
-    /// <summary>The folders of earlier runs, which ended before their deletions were final.</summary>
-    internal TreePath[] Abandoned =>
-        [.. context.Tree.List(TreePath.Trash).Select(static each => TreePath.Trash.Child(each.Name)).Except([Folder])];
+    internal bool Exists => context.Tree.TryFind(TreePath.Trash, out _);
 
     /// <summary>Whether some outside deletions aren't final yet.</summary>
-    internal bool IsUndecided => _period is null ? removals.HasRecent : !IsExpired;
+    internal bool IsUndecided => removals.HasRecent || (_period is not null && !IsPurgeDue);
 
-    internal bool IsPurgeDue => _isAbandonedReleased || IsExpired;
-
-    private bool IsExpired =>
+    internal bool IsPurgeDue =>
         _period is { } period
         && (
             context.Time.GetElapsedTime(period.First) >= RetentionMax
             || (context.Time.GetElapsedTime(period.Last) >= QuietPeriod && !removals.HasRecent)
         );
 
-    /// <summary>Lets the next purge delete the <see cref="Abandoned"/> folders. Thread-safe.</summary>
-    internal void ReleaseAbandoned() => _isAbandonedReleased = Abandoned.Length > 0;
+    /// <summary>Returns where the trash keeps the entry that had a path.</summary>
+    internal static TreePath PathOf(TreePath path) =>
+        path.IsEmpty ? TreePath.Trash : TreePath.Trash.Child(path.Bytes.Span);
+
+    /// <summary>Lists the former paths that are still unused, without the contents of the listed directories.</summary>
+    internal static TreePath[] ListRestorable(ITreeReader tree)
+    {
+        HashSet<TreePath> databases = [.. tree.ListDatabases()];
+        List<TreePath> paths = [];
+        Visit(default);
+        return [.. paths];
+
+        void Visit(TreePath directory)
+        {
+            foreach (TreePath path in tree.List(PathOf(directory)).Select(each => directory.Child(each.Name)))
+            {
+                // An old WAL would corrupt a database that has been written since.
+                if (
+                    !tree.TryFind(path, out TreeEntry present)
+                    && !path.IsRoot
+                    && !DatabaseCompanions.IsCompanion(path, databases.Contains)
+                )
+                {
+                    paths.Add(path);
+                }
+                else if (present.Kind == TreeEntryKind.Directory)
+                {
+                    Visit(path);
+                }
+            }
+        }
+    }
+
+    /// <summary>Moves the restorable entries back, and deletes the trash.</summary>
+    /// <exception cref="BatchRefusedException">Some entries may remain, which another call restores.</exception>
+    internal static async Task RestoreAsync(ITreeReader tree, PageRun run, TimeProvider time)
+    {
+        if (tree.TryFind(TreePath.Trash, out _))
+        {
+            await new BatchSender(run, time).ApplyAsync(
+                ListRestorable(tree)
+                    .Select(static path => new PlannedOperation(path, batch => batch.TryAddMove(PathOf(path), path)))
+                    .Append(Purge)
+            );
+        }
+    }
 
     /// <summary>Records that a publication has added entries.</summary>
     internal void OnAdded()
@@ -47,76 +86,30 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
         _period = new Period(_period?.First ?? now, now);
     }
 
-    /// <summary>Deletes the folders that are no longer needed.</summary>
+    /// <summary>Records that a publication was refused, possibly after it had added entries.</summary>
+    internal void OnRefused()
+    {
+        if (_period is null && Exists)
+        {
+            OnAdded();
+        }
+    }
+
+    /// <summary>Makes the deletions final.</summary>
     internal async ValueTask PurgeAsync()
     {
-        (bool purgesOwn, bool purgesAbandoned) = (IsExpired, _isAbandonedReleased);
-        TreePath[] all = context.Tree.TryFind(Folder, out _) ? [Folder, .. Abandoned] : Abandoned;
-        TreePath[] purged = [.. all.Where(folder => folder == Folder ? purgesOwn : purgesAbandoned)];
         try
         {
-            await (purged.Length > 0 ? ApplyAsync(PlanPurge(purged)) : default);
-            _period = purgesOwn ? null : _period;
+            await (Exists ? new BatchSender(run, context.Time).ApplyAsync([Purge]) : default);
+            _period = null;
         }
         catch (BatchRefusedException)
         {
-            // A later purge tries again, or the next run finds the folders abandoned.
+            // A later purge tries again, or the next run restores the entries.
             _period = null;
             OnAdded();
         }
-
-        if (purgesAbandoned)
-        {
-            _isAbandonedReleased = false;
-        }
     }
-
-    /// <summary>Moves this run's entries back. An entry whose name is in use again stays in the trash.</summary>
-    /// <returns>The restored files and directories, without the contents of the directories.</returns>
-    /// <exception cref="BatchRefusedException">Some entries may still be in the trash.</exception>
-    internal async Task<TreePath[]> RestoreAsync()
-    {
-        List<PlannedOperation> moves = [];
-        HashSet<TreePath> databases = [.. context.Tree.ListDatabases()];
-        bool isEmptied = context.Tree.TryFind(Folder, out _);
-        Plan(Folder, default);
-        await ApplyAsync(isEmptied ? moves.Concat(PlanPurge([Folder])) : moves);
-        _period = null;
-        return [.. moves.Select(static move => move.Path)];
-
-        void Plan(TreePath folder, TreePath directory)
-        {
-            foreach ((byte[] name, TreeEntry kept) in context.Tree.List(folder))
-            {
-                (TreePath from, TreePath to) = (folder.Child(name), directory.Child(name));
-
-                // An old WAL would corrupt a database that has been written since.
-                if (
-                    !context.Tree.TryFind(to, out TreeEntry present)
-                    && !DatabaseCompanions.IsCompanion(to, databases.Contains)
-                )
-                {
-                    moves.Add(new(to, batch => batch.TryAddMove(from, to)));
-                }
-                else if ((kept.Kind, present.Kind) is (TreeEntryKind.Directory, TreeEntryKind.Directory))
-                {
-                    Plan(from, to);
-                }
-                else
-                {
-                    isEmptied = false;
-                }
-            }
-        }
-    }
-
-    private IEnumerable<PlannedOperation> PlanPurge(TreePath[] folders) =>
-        (folders.Length == context.Tree.List(TreePath.Trash).Count ? [TreePath.Trash] : folders).Select(
-            static path => new PlannedOperation(default, batch => batch.TryAddDelete(path))
-        );
-
-    private ValueTask ApplyAsync(IEnumerable<PlannedOperation> operations) =>
-        new BatchSender(run, context.Time).ApplyAsync(operations);
 
     // The timestamps of the first and the last publication that added entries.
     private sealed record Period(long First, long Last);

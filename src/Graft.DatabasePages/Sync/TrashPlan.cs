@@ -1,23 +1,86 @@
 namespace Graft.DatabasePages;
 
 /// <summary>Plans the deletions of one publication, and moves those of outside processes to the trash.</summary>
+/// <remarks>
+/// The trash follows the application's deletions and renames in the same log entry, so that any node can restore it
+/// without undoing them.
+/// </remarks>
 /// <param name="tree">The present tree.</param>
 /// <param name="draft">The next state of the tree.</param>
 /// <param name="tracker">The tracker.</param>
-/// <param name="folder">The run's <see cref="Trash.Folder"/>.</param>
-internal sealed class TrashPlan(ITreeReader tree, TreeDraft draft, ChangeTracker tracker, TreePath folder)
+/// <param name="isUndecided">The value of <see cref="Trash.IsUndecided"/>.</param>
+/// <param name="wasRefused">Whether the cluster may be full, so that final deletions must bypass the trash.</param>
+internal sealed class TrashPlan(
+    ITreeReader tree,
+    TreeDraft draft,
+    ChangeTracker tracker,
+    bool isUndecided,
+    bool wasRefused
+)
 {
     private static readonly EntryAttributes OwnerOnly = new(0x1C0, 0, 0, 0);
 
     private readonly HashSet<TreePath> _prepared = [];
 
-    /// <summary>The operations that create directories in the trash. They must precede all others.</summary>
-    internal List<PlannedOperation> Directories { get; } = [];
+    // The paths whose entries in the trash are deleted or renamed, and the old path for each new one.
+    private readonly HashSet<TreePath> _vacated = [];
+    private readonly Dictionary<TreePath, TreePath> _renamed = [];
+
+    /// <summary>The operations that change only the trash. They must precede all others.</summary>
+    internal List<PlannedOperation> Preparations { get; } = [];
+
+    /// <summary>The paths for which <see cref="Preparations"/> create directories.</summary>
+    internal List<TreePath> Directories { get; } = [];
 
     /// <summary>The number of entries that move to the trash.</summary>
     internal int MovedEntries { get; private set; }
 
     internal bool IsEmpty => MovedEntries + Directories.Count == 0;
+
+    /// <summary>Applies the application's deletions and renames to the trash. Call this first.</summary>
+    /// <param name="moved">The nodes that have moved, parents first.</param>
+    internal void Follow(IEnumerable<DraftNode> moved)
+    {
+        if (!tree.TryFind(TreePath.Trash, out _))
+        {
+            return;
+        }
+
+        DraftNode[] carried = [.. moved.Where(node => KindInTrash(node.Origin!.Value) == TreeEntryKind.Directory)];
+
+        // No root has = in its name.
+        Dictionary<TreePath, TreePath> parking = carried
+            .Index()
+            .ToDictionary(
+                static each => each.Item.Origin!.Value,
+                static each => Trash.PathOf(TreePath.Of($"={each.Index:x}"))
+            );
+
+        // Even a failed call proves that a file's name was in use again. A directory may have existed all along.
+        TreePath[] removed =
+        [
+            .. from each in tracker.Removals.ListDeliberate()
+            let kind = KindInTrash(each.Path)
+            where kind != TreeEntryKind.Free && (each.IsCaptured || kind != TreeEntryKind.Directory)
+            select each.Path,
+        ];
+        foreach (TreePath path in removed.Union(parking.Keys).OrderByDescending(static each => each.Bytes.Length))
+        {
+            _vacated.Add(path);
+            Preparations.Add(
+                parking.TryGetValue(path, out TreePath parked)
+                    ? new(path, batch => batch.TryAddMove(Trash.PathOf(path), parked))
+                    : new(path, batch => batch.TryAddDelete(Trash.PathOf(path)))
+            );
+        }
+
+        foreach ((TreePath from, TreePath to) in carried.Select(static node => (node.Origin!.Value, node.Path)))
+        {
+            Prepare(to.Parent, from.Parent);
+            Preparations.Add(new(to, batch => batch.TryAddMove(parking[from], Trash.PathOf(to))));
+            _renamed[to] = from;
+        }
+    }
 
     /// <summary>Returns the operations that remove an entry and everything inside it from its root.</summary>
     internal IEnumerable<PlannedOperation> PlanRemoval(TreePath path, TreeEntry entry)
@@ -34,27 +97,27 @@ internal sealed class TrashPlan(ITreeReader tree, TreeDraft draft, ChangeTracker
     // Moves what must be kept, and returns whether that is the whole entry.
     private bool TryMove(TreePath path, TreeEntry entry, List<Func<TreeBatch, bool>> operations)
     {
-        TreePath target = folder.Child(path.Bytes.Span);
-        bool isTaken = tree.TryFind(target, out TreeEntry earlier);
-        bool isDirectory = entry.Kind == TreeEntryKind.Directory;
-        if (!(isDirectory && isTaken) && CountIfAllKept(path, entry) is { } count)
+        TreePath last = draft.Locate(path);
+        bool isTaken = KindInTrash(last) != TreeEntryKind.Free;
+        if (!IsKept(path, entry))
         {
-            Prepare(target.Parent, path.Parent);
-            operations.Add(batch => batch.TryAddMove(path, target));
+            if (isTaken)
+            {
+                operations.Add(batch => batch.TryAddDelete(Trash.PathOf(last)));
+            }
+
+            return false;
+        }
+
+        if (!(entry.Kind == TreeEntryKind.Directory && isTaken) && CountIfAllKept(path, entry) is { } count)
+        {
+            Prepare(last.Parent, path.Parent);
+            operations.Add(batch => batch.TryAddMove(path, Trash.PathOf(last)));
             MovedEntries += count;
             return true;
         }
 
-        if (isDirectory && IsKept(path, entry))
-        {
-            Prepare(target, path);
-        }
-        else if (!isDirectory && isTaken && earlier.Kind != TreeEntryKind.Directory)
-        {
-            // The application has created the file again and deleted it, so no earlier version may return.
-            operations.Add(batch => batch.TryAddDelete(target));
-        }
-
+        Prepare(last, path);
         foreach ((TreePath Path, TreeEntry Entry) child in ListRemaining(path))
         {
             TryMove(child.Path, child.Entry, operations);
@@ -68,11 +131,19 @@ internal sealed class TrashPlan(ITreeReader tree, TreeDraft draft, ChangeTracker
             ? ListRemaining(path).Aggregate((int?)1, (sum, child) => sum + CountIfAllKept(child.Path, child.Entry))
             : null;
 
-    private bool IsKept(TreePath path, in TreeEntry entry) =>
-        entry.Kind != TreeEntryKind.Database
-        && folder.Bytes.Length + 1 + path.Bytes.Length <= TreePath.BytesMax
-        && tracker.Removals.IsOutside(path)
-        && !tracker.Databases.Owns(path);
+    private bool IsKept(TreePath path, in TreeEntry entry)
+    {
+        // A renamed directory has no watch at first, and the application's hint may name an intermediate path.
+        TreePath last = draft.Locate(path);
+        return (isUndecided || !wasRefused)
+            && entry.Kind != TreeEntryKind.Database
+            && TreePath.Trash.Bytes.Length + 1 + last.Bytes.Length <= TreePath.BytesMax
+            && !tracker.Databases.Owns(path)
+            && (
+                tracker.Removals.IsOutside(path, above => draft.FindByOrigin(above) is { IsMoved: true })
+                ?? (last == path || (tracker.Removals.IsOutside(last) ?? isUndecided))
+            );
+    }
 
     // The publication first moves out the entries that the draft has at another path.
     private IEnumerable<(TreePath Path, TreeEntry Entry)> ListRemaining(TreePath directory) =>
@@ -80,17 +151,26 @@ internal sealed class TrashPlan(ITreeReader tree, TreeDraft draft, ChangeTracker
             .Select(child => (Path: directory.Child(child.Name), child.Entry))
             .Where(child => draft.FindByOrigin(child.Path) is null);
 
-    private void Prepare(TreePath target, TreePath original)
+    // Takes the planned deletions and renames in the trash into account.
+    private TreeEntryKind KindInTrash(TreePath path) =>
+        FindOldPath(path) is { } old && tree.TryFind(Trash.PathOf(old), out TreeEntry entry)
+            ? entry.Kind
+            : TreeEntryKind.Free;
+
+    private TreePath? FindOldPath(TreePath path) =>
+        path.IsEmpty || _vacated.Count == 0 ? path
+        : _renamed.TryGetValue(path, out TreePath origin) ? origin
+        : FindOldPath(path.Parent)?.Child(path.Name.Span) is { } old && !_vacated.Contains(old) ? old
+        : null;
+
+    private void Prepare(TreePath path, TreePath original)
     {
-        if (
-            !target.IsEmpty
-            && _prepared.Add(target)
-            && !(tree.TryFind(target, out TreeEntry found) && found.Kind == TreeEntryKind.Directory)
-        )
+        if (_prepared.Add(path) && KindInTrash(path) != TreeEntryKind.Directory)
         {
-            Prepare(target.Parent, original.Parent);
+            Prepare(path.Parent, original.Parent);
             EntryAttributes attributes = tree.TryFind(original, out TreeEntry entry) ? entry.Attributes : OwnerOnly;
-            Directories.Add(new(original, batch => batch.TryAddDirectory(target, attributes)));
+            Preparations.Add(new(path, batch => batch.TryAddDirectory(Trash.PathOf(path), attributes)));
+            Directories.Add(path);
         }
     }
 }

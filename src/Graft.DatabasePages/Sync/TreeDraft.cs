@@ -77,6 +77,8 @@ internal sealed class DraftNode(DraftNode? parent, TreePath path, TreePath? orig
 
     internal bool IsRemoved { get; set; }
 
+    internal bool IsMoved => origin is { } old && parent is not null && old != parent.InheritedPathOf(path);
+
     internal DraftNode? Find(TreePath child) => Children?.GetValueOrDefault(child);
 
     /// <summary>Returns the path in the present tree from which this directory would inherit a child.</summary>

@@ -33,40 +33,34 @@ internal sealed record TreeItem(
     /// <summary>
     /// Lists an entry of a replicated tree and everything inside it, or all roots for the empty path.
     /// </summary>
+    /// <remarks>Includes what the next run would restore from the trash, because a wipe may be under way.</remarks>
     internal static IEnumerable<TreeItem> List(ITreeReader tree, TreePath top)
     {
-        var pending = new Stack<(TreePath Path, TreeEntry Entry)>();
-        if (top.IsEmpty)
+        ILookup<TreePath, TreePath> restorable = Trash.ListRestorable(tree).ToLookup(static path => path.Parent);
+        var pending = new Stack<(TreePath Path, TreePath Stored)>([(top, top)]);
+        while (pending.TryPop(out (TreePath Path, TreePath Stored) next))
         {
-            PushEntries(top);
-        }
-        else if (tree.TryFind(top, out TreeEntry first))
-        {
-            pending.Push((top, first));
-        }
-
-        while (pending.TryPop(out (TreePath Path, TreeEntry Entry) next))
-        {
-            using ITreeContent? content = tree.Open(next.Path);
-            TreeEntry entry = content?.Entry ?? next.Entry;
-            yield return new TreeItem(
-                next.Path,
-                entry.Kind,
-                entry.Attributes,
-                entry.Size,
-                content is null ? Nothing : content.Read
-            );
-            if (entry.Kind == TreeEntryKind.Directory)
+            if (tree.TryFind(next.Stored, out TreeEntry entry))
             {
-                PushEntries(next.Path);
+                using ITreeContent? content = tree.Open(next.Stored);
+                entry = content?.Entry ?? entry;
+                yield return new TreeItem(
+                    next.Path,
+                    entry.Kind,
+                    entry.Attributes,
+                    entry.Size,
+                    content is null ? Nothing : content.Read
+                );
             }
-        }
 
-        void PushEntries(TreePath directory)
-        {
-            foreach ((byte[] name, TreeEntry entry) in tree.List(directory).Reverse())
+            foreach (TreePath path in restorable[next.Path])
             {
-                pending.Push((directory.Child(name), entry));
+                pending.Push((path, Trash.PathOf(path)));
+            }
+
+            foreach ((byte[] name, _) in tree.List(next.Stored).Reverse())
+            {
+                pending.Push((next.Path.Child(name), next.Stored.Child(name)));
             }
         }
     }

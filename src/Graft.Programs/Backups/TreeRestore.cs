@@ -105,8 +105,8 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         await MarkRootsAsync(roots.Except(postponed), kinds, isIncomplete: true);
         await FlushAsync();
 
-        // Deleting first keeps the tree within its limits.
-        var pending = new Stack<TreePath>(roots);
+        // Deleting first keeps the tree within its limits. The next run must not add the trash to the backup's files.
+        var pending = new Stack<TreePath>([.. roots, .. roots.Select(Trash.PathOf)]);
         while (pending.TryPop(out TreePath path))
         {
             if (Tree.TryFind(path, out TreeEntry entry) && KindOf(path, entry) != kinds.GetValueOrDefault(path))

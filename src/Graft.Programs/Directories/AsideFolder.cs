@@ -15,7 +15,6 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
 {
     private const string Name = "aside";
     private const string Unconfirmed = "-unconfirmed";
-    private const string Deleted = "deleted-in-run-";
     private const string NotReplicated = ".not-replicated";
     private const int NotesMax = 2;
 
@@ -33,23 +32,16 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
                 ? [.. Directory.GetDirectories(_path).Order(StringComparer.Ordinal)]
                 : [];
             string[] unconfirmed = [.. folders.Where(IsUnconfirmed)];
-            string[] deleted = [.. folders.Where(IsDeleted).OrderBy(static folder => folder.Length)];
             string[] alerts =
             [
-                .. folders.Except([.. unconfirmed, .. deleted], StringComparer.Ordinal).Select(DescribeFolder),
+                .. folders.Except(unconfirmed, StringComparer.Ordinal).Select(DescribeFolder),
                 .. (File.Exists(_directoryList) ? File.ReadAllLines(_directoryList) : [])
                     .Distinct(StringComparer.Ordinal)
                     .Select(static line => line.Split('/', 2))
                     .Where(static parts => parts is [_, var aside] && Directory.Exists(aside))
                     .Select(static parts => DescribeDirectory(parts[0], parts[1])),
             ];
-            return (
-                alerts.Length,
-                [
-                    .. alerts.TakeLast(NotesMax),
-                    .. unconfirmed.TakeLast(1).Concat(deleted.TakeLast(1)).Select(DescribeFolder),
-                ]
-            );
+            return (alerts.Length, [.. alerts.TakeLast(NotesMax), .. unconfirmed.TakeLast(1).Select(DescribeFolder)]);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -115,67 +107,17 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
         }
     }
 
-    /// <summary>Copies a folder of the tree's trash, and replaces an earlier copy, which may be partial.</summary>
-    internal void AddDeleted(ITreeReader tree, TreePath trash, CancellationToken cancellation)
-    {
-        string path = Path.Join(_path, $"{Deleted}{new TreePath(trash.Name)}");
-        using var folder = new LinuxLocalTree([new ProgramRoot(Name, path)], isReplicated: false);
-        byte[] buffer = new byte[64 << 10];
-        Copy(trash, TreePath.Of(Name));
-        folder.Flush();
-        report(DescribeFolder(path), false);
-
-        void Copy(TreePath from, TreePath to)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            using ITreeContent? content = tree.Open(from);
-            if (content is null)
-            {
-                foreach ((byte[] name, _) in tree.List(from))
-                {
-                    Copy(from.Child(name), to.Child(name));
-                }
-
-                return;
-            }
-
-            CreateParents(folder, to);
-            folder.Delete(to);
-            if (content.Entry.Kind == TreeEntryKind.Link)
-            {
-                folder.CreateLink(to, buffer.AsSpan(0, content.Read(0, buffer)));
-                return;
-            }
-
-            using ILocalFile file = folder.Create(to);
-            file.SetLength(content.Entry.Size);
-            for (long offset = 0; (offset = content.FindData(offset)) < content.Entry.Size; offset += buffer.Length)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                file.Write(offset, buffer.AsSpan(0, content.Read(offset, buffer)));
-            }
-
-            folder.SetAttributes(to, content.Entry.Attributes);
-        }
-    }
-
-    private static bool IsDeleted(string folder) =>
-        Path.GetFileName(folder).StartsWith(Deleted, StringComparison.Ordinal);
-
     private static bool IsUnconfirmed(string folder) => folder.EndsWith(Unconfirmed, StringComparison.Ordinal);
 
     private static string DescribeFolder(string folder) =>
-        IsDeleted(folder)
-            ? "A process outside Graft deleted files shortly before the application stopped or failed over. In case "
-                + $"that was an accident, copies are in {folder}. Delete that directory when you no longer need it."
-        : IsUnconfirmed(folder)
+        IsUnconfirmed(folder)
             ? $"Files that weren't replicated yet when the application or this machine stopped were moved to {folder}. "
                 + "If the application was rewriting a file in place, its only complete copy may be there. Delete that "
                 + "directory when you no longer need it."
-        : "Files in a replicated directory were changed outside of Graft, so the cluster doesn't have them. They "
-            + $"were moved to {folder}, and the application uses the cluster's files. "
-            + "To adopt a file, copy it into the replicated directory on the machine that runs the application. "
-            + $"Delete {folder} when you no longer need it.";
+            : "Files in a replicated directory were changed outside of Graft, so the cluster doesn't have them. They "
+                + $"were moved to {folder}, and the application uses the cluster's files. "
+                + "To adopt a file, copy it into the replicated directory on the machine that runs the application. "
+                + $"Delete {folder} when you no longer need it.";
 
     private static string DescribeDirectory(string root, string aside) =>
         $"The replicated directory {root} was replaced from outside, so the replacement was moved to {aside}. The "

@@ -35,11 +35,8 @@ internal sealed class DirectoryRun : IDisposable
     /// <summary>The root that was replaced from outside during the run, if any.</summary>
     internal TreePath? Replaced { get; private set; }
 
-    /// <summary>Copies an abandoned folder of the trash to a place where the operator can find it.</summary>
-    internal required Action<TreePath, CancellationToken> SaveAbandoned { get; init; }
-
-    /// <summary>Called with the entries that returned to the tree after a wipe.</summary>
-    internal required Action<TreePath[]> Restored { get; init; }
+    /// <summary>Restores the trash after a wipe, or throws an <see cref="IOException"/>.</summary>
+    internal required Func<Task> Restore { get; init; }
 
     /// <summary>
     /// Runs work that blocks on files, without ever continuing on the thread that completed an await.
@@ -75,11 +72,7 @@ internal sealed class DirectoryRun : IDisposable
             Replaced = root;
             foreign(root);
         };
-        _loops = Task.WhenAll(
-            GuardAsync(PollAsync, fail),
-            RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)),
-            Task.Run(ReleaseAbandoned, CancellationToken.None)
-        );
+        _loops = Task.WhenAll(GuardAsync(PollAsync, fail), RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)));
     }
 
     /// <inheritdoc cref="DirectorySync.EndAsync"/>
@@ -127,46 +120,22 @@ internal sealed class DirectoryRun : IDisposable
     // Returns whether there was a wipe.
     private async Task<bool> UndoWipeAsync()
     {
+        if (!Sync.HasLostFiles())
+        {
+            return false;
+        }
+
+        Sync.Stop("A replicated directory or database was deleted or replaced from outside.");
         try
         {
-            if (await Sync.UndoWipeAsync() is not { } restored)
-            {
-                return false;
-            }
-
-            Restored(restored);
+            await Restore();
         }
-        catch (BatchRefusedException refused)
+        catch (IOException exception)
         {
-            Log.Warns(
-                _logger,
-                $"Could not restore the files that were deleted from outside. {refused.Message.TrimEnd('.')}. The "
-                    + "machine that runs the application next saves a copy of them, which graft doctor shows."
-            );
+            Log.Warns(_logger, exception.Message);
         }
 
         return true;
-    }
-
-    private void ReleaseAbandoned()
-    {
-        try
-        {
-            Array.ForEach(Sync.Trash.Abandoned, folder => SaveAbandoned(folder, _stopping.Token));
-            Sync.Trash.ReleaseAbandoned();
-        }
-        catch (OperationCanceledException)
-        {
-            // The next run saves the files.
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            Log.Warns(
-                _logger,
-                $"Could not save a copy of the files that were deleted from outside. {exception.Message} The cluster "
-                    + "keeps them, and Graft tries again when the application restarts."
-            );
-        }
     }
 
     private void Wake()

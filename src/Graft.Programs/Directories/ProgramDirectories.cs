@@ -290,19 +290,19 @@ internal sealed class ProgramDirectories : IDisposable
         DirectorySync? sync = null;
         try
         {
-            string? failure = await DirectoryRun.RunIsolatedAsync(() =>
+            string? failure = await DirectoryRun.RunIsolatedAsync(async () =>
             {
+                await Restorations.RestoreAsync(_context, run, isWiped: false);
                 _local.Reopen();
                 _mirror.CompareAll(cancellation);
                 _mirrorFailure = "";
                 sync = new DirectorySync(_context, run);
-                return sync.BeginAsync(cancellation);
+                return await sync.BeginAsync(cancellation);
             });
             return failure is null
                 ? _run = new DirectoryRun(sync!, _logger, leading)
                 {
-                    SaveAbandoned = (folder, stop) => _aside.AddDeleted(Tree, folder, stop),
-                    Restored = Restorations.Add,
+                    Restore = () => Restorations.RestoreAsync(_context, run, isWiped: true),
                 }
                 : throw new IOException(failure);
         }

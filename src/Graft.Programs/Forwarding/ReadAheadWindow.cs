@@ -31,7 +31,13 @@ internal sealed class ReadAheadWindow : IDisposable
     {
         lock (_gate)
         {
-            if (_isDisposed || (_reservedSteps + 1) * StepBytes >= BytesMax || !SharedSteps.Wait(0))
+            // A connection takes no more than it leaves, because its client may stop reading.
+            if (
+                _isDisposed
+                || _reservedSteps >= SharedSteps.CurrentCount
+                || (_reservedSteps + 1) * StepBytes >= BytesMax
+                || !SharedSteps.Wait(0)
+            )
             {
                 return false;
             }

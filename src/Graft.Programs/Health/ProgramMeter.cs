@@ -102,7 +102,7 @@ internal sealed class ProgramMeter : IDisposable
         _meter.CreateObservableGauge(
             "graft.program.files.restored",
             () => wasRestored() ? 1 : 0,
-            description: "1 if this machine has restored a deleted directory and the report still exists, else 0."
+            description: "1 if this machine has restored deleted files and the report still exists, else 0."
         );
     }
 }

@@ -21,7 +21,7 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
 
         Assert.Equal(["r", "r/plugin", "r/plugin/v2"], _log.ListTree(default).Select(static each => each.Path));
-        Assert.Equal(["r/plugin", "r/plugin/v2", "r/session"], await WipeAsync());
+        Assert.Equal(["r/plugin", "r/plugin/v2", "r/session"], await RestoreTrashAsync());
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed partial class DirectorySyncTests
         Delete(twice);
         await CommitAsync();
 
-        Assert.Equal(["r/d", "r/d/outside", "r/rewritten"], await WipeAsync());
+        Assert.Equal(["r/d", "r/d/outside", "r/rewritten"], await RestoreTrashAsync());
         Assert.Equal([2], _log.Read("r/rewritten")!);
     }
 
@@ -69,7 +69,7 @@ public sealed partial class DirectorySyncTests
             await (_sync.Poll() ? _sync.WorkAsync(CancellationToken.None) : Task.CompletedTask);
         }
 
-        Assert.Equal(restored, (await WipeAsync()).Length);
+        Assert.Equal(restored, (await RestoreTrashAsync()).Length);
         Assert.Equal(1 + restored, _log.Machine.Tree.EntryCount);
     }
 
@@ -83,7 +83,7 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(file.Number, Write(_files.Root, [2], "new").Number);
         await CommitAsync();
 
-        Assert.Equal(["r/file", "r/new"], await WipeAsync());
+        Assert.Equal(["r/file", "r/new"], await RestoreTrashAsync());
     }
 
     [Fact]
@@ -95,11 +95,12 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         _files.Delete(file);
         await CommitAsync();
-        Assert.Null(await _sync.UndoWipeAsync());
+        Assert.False(_sync.HasLostFiles());
 
         _files.Delete(database);
         Assert.Equal(database.Number, _files.Add(_files.Root, "app.db", LocalKind.File).Number);
-        await _sync.UndoWipeAsync();
+        Assert.True(_sync.HasLostFiles());
+        await RestoreTrashAsync();
 
         Assert.Equal([1], _log.Read("r/file")!);
     }
@@ -115,13 +116,155 @@ public sealed partial class DirectorySyncTests
         await TryCommitAsync();
         await TryCommitAsync();
 
-        Assert.Equal(["r/file"], await WipeAsync());
+        Assert.Equal(["r/file"], await RestoreTrashAsync());
     }
 
-    private async Task<string[]> WipeAsync()
+    [Fact]
+    public async Task A_final_deletion_on_a_full_disk_does_not_end_the_protection_of_later_ones()
     {
-        _files.IsWiped = true;
-        await _sync.UndoWipeAsync();
+        (ModelInode first, ModelInode second) = (Write(_files.Root, [1], "a"), Write(_files.Root, [1], "b"));
+        await CommitAsync();
+        FillDisk();
+        Write(_files.Root, [2]);
+        _files.Delete(first);
+        await PassTimeAsync(61);
+
+        _files.Delete(second);
+        await PassTimeAsync(3);
+
+        Assert.Equal(["r/b"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_full_disk_accepts_a_restoration_of_several_log_entries()
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, 120).Select(n => Write(_files.Root, [1], $"{n}".PadLeft(250)))];
+        await CommitAsync();
+        Array.ForEach(files, _files.Delete);
+        await CommitAsync();
+
+        FillDisk();
+
+        Assert.Equal(files.Length, (await RestoreTrashAsync()).Length);
+    }
+
+    [Fact]
+    public async Task Outside_deletions_before_and_after_a_rename_are_restored_in_the_renamed_directory()
+    {
+        ModelInode directory = AddDirectory("a");
+        ModelInode[] files = [.. Enumerable.Range(0, 10).Select(n => Write(directory, [1], $"{n}"))];
+        await CommitAsync();
+        _files.Delete(files[0]);
+        await CommitAsync();
+
+        _files.Delete(files[1]);
+        Delete(files[8]);
+        RenameAsApplication(directory, "b");
+        _files.Delete(files[2]);
+        Delete(files[9]);
+        await CommitAsync();
+
+        Assert.Equal(Enumerable.Range(0, 8).Select(static n => $"r/b/{n}").Prepend("r/b"), await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_hint_without_an_event_is_forgotten_at_the_next_removal()
+    {
+        ModelInode state = Write(_files.Root, [1], "state");
+        await CommitAsync();
+        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/state"));
+        RenameAsApplication(state, "state.bak");
+        state = Write(_files.Root, [2], "state");
+        await CommitAsync();
+
+        _files.Delete(state);
+        await CommitAsync();
+
+        Assert.Equal(["r/state", "r/state.bak"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_name_that_the_application_removes_after_an_outside_deletion_does_not_return()
+    {
+        ModelInode directory = AddDirectory("d");
+        ModelInode[] files = [Write(directory, [1]), Write(_files.Root, [1], "lock"), Write(_files.Root, [1], "x")];
+        await CommitAsync();
+        Array.ForEach(files, _files.Delete);
+        await CommitAsync();
+
+        Delete(directory);
+        Delete(Write(_files.Root, [2], "lock"));
+        RenameAsApplication(Write(_files.Root, [2], "x"), "y");
+        await CommitAsync();
+
+        Assert.Equal(["r/y"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task The_trash_of_a_refused_publication_expires()
+    {
+        ModelInode file = Write(_files.Root, [1]);
+        await CommitAsync();
+        _files.Delete(file);
+        _log.Applied = static () => throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
+        Assert.NotNull(await TryCommitAsync());
+        _log.Applied = null;
+        await CommitAsync();
+        Assert.True(_sync.Trash.Exists);
+
+        await PassTimeAsync(10);
+
+        Assert.False(_sync.Trash.Exists);
+    }
+
+    [Fact]
+    public async Task A_tree_without_room_for_the_trash_gets_the_deletions_when_they_are_final()
+    {
+        ModelInode[] files = [.. Enumerable.Range(1, EntriesMax - 1).Select(n => Write(_files.Root, [], $"{n}"))];
+        await CommitAsync();
+        _files.Delete(files[0]);
+        Array.ForEach(files[1..5], Delete);
+        Assert.NotNull(await TryCommitAsync());
+        Assert.Equal(files.Length, ListTree().Length);
+
+        await PassTimeAsync(10);
+
+        Assert.Equal(files.Length - 5, (await RestoreTrashAsync()).Length);
+    }
+
+    [Fact]
+    public async Task A_clean_stop_leaves_no_final_deletion_to_restore()
+    {
+        ModelInode file = Write(_files.Root, [1]);
+        await CommitAsync();
+        _files.Delete(file);
+        _sync.Poll();
+        _clock.Advance(Trash.QuietPeriod);
+        _sync.Poll();
+
+        await _sync.EndAsync(mayFlush: true, CancellationToken.None);
+
+        Assert.Empty(await RestoreTrashAsync());
+    }
+
+    private void RenameAsApplication(ModelInode inode, string name)
+    {
+        _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
+        _files.Rename(inode, _files.Root, name);
+    }
+
+    private Task PassTimeAsync(int seconds)
+    {
+        _sync.Poll();
+        _clock.Advance(TimeSpan.FromSeconds(seconds));
+        _sync.Poll();
+        return _sync.WorkAsync(CancellationToken.None);
+    }
+
+    // Restores the trash as another machine would, which knows only the tree.
+    private async Task<string[]> RestoreTrashAsync()
+    {
+        await Trash.RestoreAsync(_log.Machine.Tree, await _log.BeginRunAsync(), _clock);
         return ListTree();
     }
 }

@@ -164,23 +164,39 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_outside_deletion_survives_a_failover_and_the_next_machine_saves_a_copy()
+    public async Task A_failover_during_a_wipe_restores_the_files_before_the_next_run_and_reports_that()
     {
-        var purged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _first.Write("album/photo", "1");
-        await _first.StartAsync();
-        File.Delete(_first["album/photo"]);
-        await _first.CommitAsync();
-        await _first.Directories.EndRunAsync(mayFlush: false);
+        await InterruptWipeAsync();
+        _log.Applying = static command =>
+            _ = TreeBatchReader.IsBatch(command.Span)
+                ? throw new RejectedException(RejectReason.NotLeader, "Deposed.")
+                : 0;
+        await Assert.ThrowsAsync<IOException>(() => _first.StartAsync());
+        _log.Applying = null;
 
-        _log.Applied = () => _ = !_log.Machine.Tree.TryFind(TreePath.Trash, out _) && purged.TrySetResult();
         await _second.StartAsync();
-        await purged.Task.WaitAsync(TestContext.Current.CancellationToken);
 
-        Assert.False(File.Exists(_second["album/photo"]));
-        Assert.Equal("1", _second.ReadAside()["album/photo"]);
-        Assert.Equal(0, _second.Directories.Describe().SetAside);
-        Assert.Contains("deleted-in-run", _second.Directories.Describe().Notes, StringComparison.Ordinal);
+        Assert.Equal((true, false), (File.Exists(_second["album/photo"]), File.Exists(_second["own"])));
+        Assert.True(_second.Directories.Restorations.Exists);
+        Assert.False(_log.Machine.Tree.TryFind(TreePath.Trash, out _));
+    }
+
+    [Fact]
+    public async Task A_backup_during_a_wipe_is_complete_and_a_restored_backup_gets_nothing_from_the_trash()
+    {
+        await InterruptWipeAsync();
+        TreeItem[] items = [.. TreeItem.List(_log.Machine.Tree, default)];
+        Assert.Equal(["data", "data/album", "data/album/photo"], items.Select(static item => item.Path.ToString()));
+        Assert.Equal(1, items[2].Size);
+
+        await new TreeRestore(await _log.BeginRunAsync(), _log.Machine, CancellationToken.None).ReplaceRootsAsync(
+            items[..1],
+            items[..1].ToDictionary(static item => item.Path, static item => item.Kind)
+        );
+        await _second.StartAsync();
+
+        Assert.Null(ReadTree("album/photo"));
+        Assert.False(_second.Directories.Restorations.Exists);
     }
 
     [Fact]
@@ -565,5 +581,18 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
         PageCommit commit = (run ?? _first.Run).Begin(database, 1, Transaction.PageSize, 1);
         byte[] page = Transaction.DrawFirstPage(new SeededRandom(1), 1);
         Assert.Equal(PageOutcome.Done, await commit.SendAsync((uint[])[1], page, isLast: true));
+    }
+
+    private async Task InterruptWipeAsync()
+    {
+        _first.Write("album/photo", "1");
+        _first.Write("own", "2");
+        await _first.StartAsync();
+        Directory.Delete(_first["album"], recursive: true);
+        _first.Hint(FileHint.Removing, "own");
+        File.Delete(_first["own"]);
+        await _first.CommitAsync();
+        await _first.Directories.EndRunAsync(mayFlush: false);
+        Assert.Null(ReadTree("album/photo"));
     }
 }

@@ -120,6 +120,21 @@ public sealed class BarrierStreamTests : IDisposable
         Assert.InRange(_output.Count, Parts / 2, Parts - 1);
     }
 
+    [Fact]
+    public void Two_stalled_connections_leave_part_of_the_budget_to_others()
+    {
+        using ReadAheadWindow first = new();
+        using ReadAheadWindow second = new();
+        using ReadAheadWindow third = new();
+
+        for (int i = 0; i < 1000; i++)
+        {
+            _ = first.TryGrow() || second.TryGrow() || third.TryGrow();
+        }
+
+        Assert.InRange(third.Bytes, 4 << 20, ReadAheadWindow.BytesMax);
+    }
+
     private static string Expand(string response) =>
         response.Replace("ZEROS", new string('0', 500), StringComparison.Ordinal);
 

@@ -35,6 +35,7 @@ public sealed class HintTests : IDisposable
                 os.unlink("current/dangling")
                 os.mkdir("current/b")
                 os.rmdir("current/b/")
+                assert ctypes.CDLL(None).remove(b"current/a") == -1
                 ctypes.CDLL(None).renameat2(directory, b"renamed", directory, b"table", 2)
             threading.Thread(target=work).start()
             print(os.getpid())

@@ -137,6 +137,7 @@ internal sealed partial class FileWorld
             await DirectoryImport.RunAsync(active.Context!, run, [], CancellationToken.None);
         }
 
+        await Trash.RestoreAsync(_log.Machine.Tree, run, _clock);
         Mirror(active, isFull: true);
         List<ModelInode> rebuilt = RebuildDatabases(active);
         using var sync = new DirectorySync(active.Context!, run);
@@ -152,7 +153,6 @@ internal sealed partial class FileWorld
         rebuilt.ForEach(application.AddDatabase);
         application.History.Record();
         sync.IdentifyDatabases();
-        sync.Trash.ReleaseAbandoned();
         _run = new ActiveRun(active, sync, application, run);
         _run.Supervisor.Settling = () => DeliverHints(_run!);
         sync.Application = _run.Supervisor;

@@ -40,9 +40,6 @@ internal sealed class ModelFileSystem : ILocalTree
 
     internal ModelInode Root => Roots[0];
 
-    /// <summary>Whether the roots count as deleted.</summary>
-    internal bool IsWiped { get; set; }
-
     internal int QueueLimit { get; init; } = int.MaxValue;
 
     internal int WatchLimit { get; set; } = int.MaxValue;
@@ -112,7 +109,7 @@ internal sealed class ModelFileSystem : ILocalTree
         Detach(inode);
     }
 
-    public bool IsReplaced(TreePath root) => IsWiped;
+    public bool IsReplaced(TreePath root) => false;
 
     public IFileWatcher CreateWatcher() => _watcher = new ModelWatcher(this);
 

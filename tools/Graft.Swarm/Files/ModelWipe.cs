@@ -15,7 +15,7 @@ internal sealed class ModelWipe(ModelFileSystem files, DirectorySync sync, Local
             await WorkAfterAsync(Trash.RetentionMax);
         }
 
-        ModelCheck.True(!log.Machine.Tree.TryFind(sync.Trash.Folder, out _), "the trash must be emptied");
+        ModelCheck.True(!sync.Trash.Exists, "the trash must be emptied");
         string[] before = DescribeTree();
         foreach (ModelInode inode in files.Walk().Reverse().ToArray())
         {
@@ -26,9 +26,7 @@ internal sealed class ModelWipe(ModelFileSystem files, DirectorySync sync, Local
             }
         }
 
-        files.IsWiped = true;
-        await sync.UndoWipeAsync();
-        files.IsWiped = false;
+        await Trash.RestoreAsync(log.Machine.Tree, await log.BeginRunAsync(), clock);
         string[] after = DescribeTree();
         ModelCheck.True(
             before.SequenceEqual(after, StringComparer.Ordinal),
