@@ -12,4 +12,7 @@ internal interface IRowIds : IDisposable
     /// <param name="table">The table.</param>
     /// <param name="highest">The highest rowid that the transaction sees in the table.</param>
     long Next(string table, long highest);
+
+    /// <summary>Records an inserted row, so that optimistic transactions avoid a rowid that SQLite chose.</summary>
+    void Record(string table, long rowId);
 }

@@ -112,15 +112,12 @@ internal sealed class GeneratedIds : IRowIdListener
         }
     }
 
-    internal void RecordHeld(IdShare share, IReadOnlyList<IdRun> inserted)
+    internal void RecordHeld(IdShare share, string table, long rowId)
     {
         lock (_gate)
         {
-            foreach (IdRun run in inserted)
-            {
-                Dictionary<IdShare, long> held = Of(run.Table).Held;
-                held[share] = Math.Max(held.GetValueOrDefault(share), run.First + run.Count - 1);
-            }
+            Dictionary<IdShare, long> held = Of(table).Held;
+            held[share] = Math.Max(held.GetValueOrDefault(share), rowId);
         }
     }
 

@@ -39,12 +39,12 @@ internal sealed class IdShare : IRowIds
             ? _all.Next(this, table, highest)
             : Math.Max(highest + 1, _repeated.GetValueOrDefault(table)?.Take(table) ?? 0);
 
-    /// <summary>Records a call's inserted rows, so that optimistic transactions avoid their rowids.</summary>
-    internal void Record(IReadOnlyList<IdRun> inserted)
+    /// <inheritdoc/>
+    public void Record(string table, long rowId)
     {
-        if (IsHolder && inserted.Count > 0)
+        if (IsHolder)
         {
-            _all.RecordHeld(this, inserted);
+            _all.RecordHeld(this, table, rowId);
         }
     }
 

@@ -10,6 +10,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     private WriterSession? _session;
     private TransactionRun? _run;
     private (TransactionHead Head, StatementRights? Rights)? _next;
+    private long? _stepsMax;
     private bool _isReusable = true;
     private volatile bool _isAbandoned;
 
@@ -41,6 +42,13 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
         bool wasActive = IsActive;
         _next = wasActive ? null : Settings;
         return wasActive || calls.Count > 0 ? Run().Replay(calls) : null;
+    }
+
+    /// <inheritdoc cref="WriterHooks.StopAfter"/>
+    internal void StopAfter(long? steps)
+    {
+        _stepsMax = steps;
+        _session?.Hooks.StopAfter(steps);
     }
 
     /// <summary>Stops the writer from retaining pages for the fork until <see cref="TryRenew"/>.</summary>
@@ -75,6 +83,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
             }
 
             _session ??= new WriterSession(fork.Open(), fork.Factory, replicatesEffects: fork is PageFork);
+            _session.Hooks.StopAfter(_stepsMax);
             _run ??= new TransactionRun(_session);
             _run.Begin(next.Head, next.Rights);
             (_next, _isReusable) = (null, true);

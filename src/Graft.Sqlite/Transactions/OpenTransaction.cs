@@ -28,6 +28,9 @@ internal sealed class OpenTransaction(
 
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
+    // Waits extend the lifetime by at most this much, because a transaction older than 15 minutes can't commit.
+    private static readonly TimeSpan ExtensionMax = TimeSpan.FromMinutes(5);
+
     // Serializes the calls. Initially held, and released once the transaction has begun.
     private readonly SemaphoreSlim _callLock = new(0, 1);
     private readonly List<string> _texts = [];
@@ -128,7 +131,8 @@ internal sealed class OpenTransaction(
         get
         {
             TimeSpan lifetime = WriteLock is { State: WriteLockState.Waiting } ? TimeSpan.MaxValue : Lifetime;
-            return Age >= lifetime
+            TimeSpan waited = writeLock?.Waited ?? TimeSpan.Zero;
+            return Age - (waited < ExtensionMax ? waited : ExtensionMax) >= lifetime
                     ? string.Create(
                         CultureInfo.InvariantCulture,
                         $"it reached the maximum duration of {lifetime.TotalSeconds:0.#} s"
@@ -153,6 +157,7 @@ internal sealed class OpenTransaction(
     {
         forked.Begin(head, rights);
         _began = WriteLock is null ? _began : time.GetTimestamp();
+        writeLock?.Waited = TimeSpan.Zero;
         _ids = head.Ids;
         Runner.Begin(forked);
     }

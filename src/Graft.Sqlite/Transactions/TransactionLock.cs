@@ -17,6 +17,7 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     private readonly CancellationTokenSource _released = new();
     private LockRequest? _request;
     private long _idleSince = Busy;
+    private long _waitedTicks;
     private volatile bool _hasStalled;
 
     /// <summary>Whether the transaction has asked for the lock. A deferred one does so at its first write.</summary>
@@ -28,6 +29,13 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
 
     /// <summary>Whether the transaction has ended, or is being rolled back. Thread-safe.</summary>
     internal bool IsReleased => _released.IsCancellationRequested;
+
+    /// <summary>The total duration of the waits for the lock that have ended. Thread-safe.</summary>
+    internal TimeSpan Waited
+    {
+        get => new(Volatile.Read(ref _waitedTicks));
+        set => Volatile.Write(ref _waitedTicks, value.Ticks);
+    }
 
     /// <summary>The last grant; null before it.</summary>
     internal LockRequest? Request => _request;
@@ -59,9 +67,11 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
             _released.Token,
             cancellationToken
         );
+        long began = time.GetTimestamp();
+        LockRequest granted;
         try
         {
-            Volatile.Write(ref _request, await writeLock.AcquireAsync(token, limit, MeasureIdle, isServed, any.Token));
+            granted = await writeLock.AcquireAsync(token, limit, MeasureIdle, isServed, any.Token);
         }
         catch (OperationCanceledException)
         {
@@ -76,6 +86,13 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
                     )
                 );
         }
+        finally
+        {
+            Waited += time.GetElapsedTime(began);
+        }
+
+        // The transaction can expire from here on, so the wait must already be counted.
+        Volatile.Write(ref _request, granted);
     }
 
     /// <inheritdoc cref="IWriteLock.WaitForEarlierWritesAsync"/>

@@ -13,6 +13,11 @@ namespace Graft.Sqlite;
 /// <param name="writeLock">The transaction's use of the lock; null for an optimistic transaction.</param>
 internal sealed class TransactionRunner(TransactionManager manager, OpenTransaction owner, TransactionLock? writeLock)
 {
+    // A call may be fast only because of a write in flight, such as a new index. Waiting for that write is then cheaper
+    // than the comparison, which therefore gets a multiple of the executor's steps, plus about 10 ms.
+    private const int ComparisonFactor = 4;
+    private const long ComparisonStepsMin = 1_000_000;
+
     // The calls whose results the client has received.
     private readonly List<TransactionCall> _calls = [];
     private readonly Lock _gate = new();
@@ -94,9 +99,10 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer without the
         // lock takes it now, and validates its earlier calls. Only running a statement shows whether it writes.
         (bool writes, bool mayLock) = (Last.HasWritten, true);
+        bool mustLock = writes && LacksLock;
         while (true)
         {
-            if (writes && mayLock && LacksLock)
+            if (mustLock)
             {
                 mayLock = false;
                 await AcquireAsync(cancellation);
@@ -106,7 +112,10 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
                 ? await RunOnForkAsync(call, chunks)
                 : await TryRunOnExecutorAsync(call, chunks);
             writes |= step is { HasWritten: true };
-            if (step is not null && !(writes && mayLock && LacksLock))
+
+            // Decide only once, because the setting can change, and only taking the lock undoes a discarded step.
+            mustLock = writes && mayLock && LacksLock;
+            if (step is not null && !mustLock)
             {
                 return Accept(step);
             }
@@ -122,8 +131,12 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
             return Accept(step);
         }
 
-        // The fork may lack writes that the executor had, so leave all checks to the commit's replay.
-        return Last.HasWritten && _forkState != ForkState.Current && writeLock is { IsLost: true }
+        // The fork may lack writes that the executor had, so leave the checks to the commit's replay. But that replay
+        // would report a known foreign key violation as a conflict, which a client would retry in vain.
+        return
+            Last is { HasWritten: true, HasOpenForeignKeys: false }
+            && _forkState != ForkState.Current
+            && writeLock is { IsLost: true }
             ? Last with
             {
                 Failure = null,
@@ -186,7 +199,6 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
             _calls.Add(call);
         }
 
-        Ids.Record(step.Inserted);
         (Last, _loss) = (step with { Result = default, Command = null }, null);
         return step;
     }
@@ -257,6 +269,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         ForkedSession forked = _forked!;
         try
         {
+            forked.StopAfter(ComparisonStepsMin + (ComparisonFactor * Math.Min(step.StepsTaken, int.MaxValue)));
             if (_forkState != ForkState.Comparing && forked.Replay(_calls) is not null)
             {
                 return null;
@@ -275,6 +288,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         }
         finally
         {
+            forked.StopAfter(steps: null);
             Ids.Repeat(null);
         }
     }

@@ -35,6 +35,12 @@ internal sealed record TransactionStep
     /// <inheritdoc cref="TransactionRun.CommandBytes"/>
     internal long CommandBytes { get; init; }
 
+    /// <inheritdoc cref="TransactionRun.StepsTaken"/>
+    internal long StepsTaken { get; init; }
+
+    /// <inheritdoc cref="TransactionRun.HasOpenForeignKeys"/>
+    internal bool HasOpenForeignKeys { get; init; }
+
     /// <summary>Runs a call, or prepares the commit if the call is null.</summary>
     internal static TransactionStep Run(TransactionRun run, byte[]? call, ResultChunks? chunks)
     {
@@ -52,6 +58,8 @@ internal sealed record TransactionStep
             NeedsCommit = run.IsOpen && run.NeedsCommit,
             IsCheap = run.IsCheap,
             CommandBytes = run.CommandBytes,
+            StepsTaken = run.StepsTaken,
+            HasOpenForeignKeys = run.HasOpenForeignKeys,
             Command =
                 call is not null || failure is not null ? null
                 : run.HasWritten ? run.Command()

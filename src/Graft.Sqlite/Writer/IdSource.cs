@@ -197,10 +197,14 @@ internal sealed unsafe class IdSource : IDisposable
             _inserted.Add(rowId);
         }
 
-        if (rowId is > 0 and < long.MaxValue - IdShare.Headroom && Inserted.Runs.Count < InsertedRunsMax)
+        if (rowId is > 0 and < long.MaxValue - IdShare.Headroom)
         {
             _lastTable = table.SequenceEqual(_lastTable.Bytes) ? _lastTable : (table.ToArray(), NameText.Of(table));
-            Inserted.Add(_lastTable.Name, rowId);
+            _share?.Record(_lastTable.Name, rowId);
+            if (Inserted.Runs.Count < InsertedRunsMax)
+            {
+                Inserted.Add(_lastTable.Name, rowId);
+            }
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     private GCHandle _self;
     private EntryRandom _random;
     private int _totalChangesBase;
-    private (long Allowed, long Left) _calls;
+    private (long Allowed, long Left, long? UntilStop) _calls;
     private (int Changes, long EarlierTotal) _shown;
 
     internal WriterHooks(SqliteConnection connection, SqlRules rules, TemporarySchema temporary)
@@ -208,6 +208,10 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         Pieces.Begin();
         _connection.Library.ProgressHandler(_connection.Handle, StepsPerCall, &Progress, GCHandle.ToIntPtr(_self));
     }
+
+    /// <summary>Limits the total steps of later statements, which then fail with an error local to this node.</summary>
+    /// <param name="steps">The limit; null to remove it.</param>
+    internal void StopAfter(long? steps) => _calls.UntilStop = steps / StepsPerCall;
 
     /// <summary>Stops counting steps. SQLite's work to read the schema does not belong to the statement.</summary>
     internal void EndSteps()
@@ -425,7 +429,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         try
         {
             WriterHooks hooks = Of(argument);
-            if (hooks._connection.Stop is { IsSet: true })
+            if (hooks._connection.Stop is { IsSet: true } || --hooks._calls.UntilStop < 0)
             {
                 return 1;
             }

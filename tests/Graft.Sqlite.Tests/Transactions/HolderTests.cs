@@ -126,6 +126,167 @@ public sealed class HolderTests
         );
 
     [Fact]
+    public void A_first_write_runs_once_if_the_lock_is_turned_off_meanwhile() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqlTransaction deferred = await at("a").BeginAsync(Deferred);
+                int reads = 0;
+                at("a").Machine.Transactions.LockLimit = () => reads++ == 0 ? Limit : TimeSpan.Zero;
+
+                await RunAsync(deferred, Add);
+                await deferred.CommitAsync();
+
+                Assert.Equal("1", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Theory]
+    [InlineData("a", true)]
+    [InlineData("a", false)]
+    [InlineData("b", true)]
+    [InlineData("b", false)]
+    public void A_slow_holder_that_continues_restores_the_limit(string node, bool writesAgain) =>
+        Play(
+            async (world, at) =>
+            {
+                await at(node).BeginAsync(Locking);
+
+                await AllAsync(6, async _ =>
+                {
+                    SqlTransaction slow = await at(node).BeginAsync(Locking, 6 * Limit);
+                    await RunAsync(slow, Add);
+                    await world.World.DelayAsync(Limit / 5);
+                    if (writesAgain)
+                    {
+                        await RunAsync(slow, Add);
+                    }
+
+                    await slow.CommitAsync();
+                });
+
+                Assert.Equal(2, StatusOf(at("a")).Yields);
+            }
+        );
+
+    [Fact]
+    public void A_holder_that_only_reads_restores_the_limit() =>
+        Play(
+            static async (world, at) =>
+            {
+                await at("a").BeginAsync(Locking);
+
+                int grants = 0;
+                await AllAsync(3, async _ =>
+                {
+                    SqlTransaction reader = await at("a").BeginAsync(Locking);
+                    await world.World.DelayAsync(grants++ == 0 ? Flush : Limit / 5);
+                    await reader.CommitAsync();
+                });
+
+                Assert.Equal(1, StatusOf(at("a")).Yields);
+            }
+        );
+
+    [Fact]
+    public void All_rowids_of_a_holder_are_avoided_while_its_result_waits() =>
+        Play(
+            static async (world, at) =>
+            {
+                const string Scattered =
+                    "WITH RECURSIVE c(i) AS (SELECT 2 UNION ALL SELECT i + 2 FROM c LIMIT 300) "
+                    + "INSERT INTO item SELECT i, n FROM c, t RETURNING body";
+                SqlTransaction optimistic = await at("a").BeginAsync();
+                (SqlTransaction holder, Task writing) = await BeginBehindAsync(world, at("a"), Add);
+                Task inserting = RunAsync(holder, Scattered);
+                await world.World.DelayAsync(Flush / 10);
+
+                Assert.Equal("601", await RunAsync(optimistic, Insert));
+
+                Assert.False(inserting.IsCompleted);
+                await inserting;
+                await writing;
+            }
+        );
+
+    [Fact]
+    public void A_statement_that_is_fast_only_after_a_write_in_flight_waits_for_it() =>
+        Play(
+            static async (world, at) =>
+            {
+                const string SlowUntilAdded =
+                    "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c, t WHERE n = 0 AND i < 200000) "
+                    + "INSERT INTO item(body) SELECT min(i) FROM c";
+                (SqlTransaction holder, Task writing) = await BeginBehindAsync(world, at("a"), Add);
+                TimeSpan began = world.World.Time.Elapsed;
+
+                await RunAsync(holder, SlowUntilAdded);
+
+                Assert.InRange(world.World.Time.Elapsed - began, Flush / 2, 3 * Flush);
+                await IncrementAsync(holder);
+                await writing;
+                Assert.Equal("2", await QueryAsync(at("b"), "SELECT count(*) FROM item"));
+            }
+        );
+
+    [Fact]
+    public void The_wait_of_a_first_write_does_not_count_toward_the_lifetime() =>
+        Play(
+            static async (world, at) =>
+            {
+                await at("a").BeginAsync(Locking);
+                SqlTransaction deferred = await at("a").BeginAsync(Deferred with { LifeMax = 2 * Limit });
+                await RunAsync(deferred, Add);
+
+                await world.World.DelayAsync(1.5 * Limit);
+                Assert.Equal("1", await RunAsync(deferred, Read));
+
+                await world.World.DelayAsync(Limit);
+                await Assert.ThrowsAsync<TransactionRefusedException>(() => RunAsync(deferred, Read));
+            }
+        );
+
+    [Fact]
+    public void Deferred_transactions_leave_room_for_holders() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqlTransactionOptions options = Deferred with { Asker = ("app", "host") };
+                await AllAsync(TransactionManager.OpenMax / 2, async _ => await at("a").BeginAsync(options));
+
+                await AllAsync(30, async _ =>
+                {
+                    SqlTransaction holder = await at("a").BeginAsync(options with { TakesWriteLock = true });
+                    await RunAsync(holder, Add);
+                    await holder.CommitAsync();
+                });
+
+                await Assert.ThrowsAsync<OverloadedException>(async () => await at("a").BeginAsync(options));
+            }
+        );
+
+    [Fact]
+    public void A_foreign_key_violation_can_be_repaired_after_the_lock_is_lost() =>
+        Play(
+            static async (_, at) =>
+            {
+                await WriteAsync(at("a"), "CREATE TABLE child(parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)");
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                await RunAsync(holder, "INSERT INTO child VALUES (2)");
+                await WriteAsync(at("a"), Add);
+
+                TransactionRefusedException refusal = await Assert.ThrowsAsync<TransactionRefusedException>(async () =>
+                    await holder.CommitAsync()
+                );
+
+                Assert.Equal(ResultCode.Constraint, ResultCode.Primary(refusal.Failure.Code));
+                await RunAsync(holder, "INSERT INTO t VALUES (2, 0)");
+                await holder.CommitAsync();
+                Assert.Equal("2", await QueryAsync(at("b"), "SELECT * FROM child"));
+            }
+        );
+
+    [Fact]
     public void The_first_statement_can_ask_for_more_time() =>
         Play(
             static async (_, at) =>

@@ -56,6 +56,21 @@ internal static class LockCluster
             }
         );
 
+    /// <summary>Takes the lock while a write is in flight.</summary>
+    internal static async Task<(SqlTransaction Holder, Task Writing)> BeginBehindAsync(
+        MemoryCluster world,
+        SqliteDatabase node,
+        string write
+    )
+    {
+        SqlTransaction first = await node.BeginAsync(Locking);
+        Task<SqlTransaction> waiting = node.BeginAsync(Locking).AsTask();
+        Task writing = WriteAsync(node, write);
+        await world.World.DelayAsync(Flush);
+        await first.RollbackAsync();
+        return (await waiting, writing);
+    }
+
     internal static async Task IncrementAsync(SqlTransaction transaction)
     {
         await RunAsync(transaction, $"UPDATE t SET n = {await RunAsync(transaction, Read)} + 1 WHERE id = 1");

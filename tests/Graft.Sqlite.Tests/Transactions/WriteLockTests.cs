@@ -68,13 +68,8 @@ public sealed class WriteLockTests
         Play(
             async (world, at) =>
             {
-                SqlTransaction first = await at("a").BeginAsync(Locking);
-                Task<SqlTransaction> waiting = at("a").BeginAsync(Locking).AsTask();
-                Task writing = WriteAsync(at("a"), write);
-                await world.World.DelayAsync(Flush);
-                await first.RollbackAsync();
+                (SqlTransaction second, Task writing) = await BeginBehindAsync(world, at("a"), write);
 
-                SqlTransaction second = await waiting;
                 Assert.Equal(write == "VACUUM", writing.IsCompleted);
                 string row = await RunAsync(second, "INSERT INTO item(body) VALUES (random()) RETURNING *");
                 Assert.Equal(expected, await RunAsync(second, sql));
