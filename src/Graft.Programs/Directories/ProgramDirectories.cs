@@ -55,6 +55,7 @@ internal sealed class ProgramDirectories : IDisposable
         (_roots, _logger) = (roots, logger);
         _aside = new AsideFolder(home, TimeProvider.System, Report);
         Restorations = new RestorationReport(home, TimeProvider.System, message => Log.Warns(logger, message));
+        Restorations.Recover();
         _local = new LinuxLocalTree(roots) { Aside = _aside };
         var patterns = ExcludePatterns.Parse(excludes);
         TreePath? data = ProgramRoot.FindTreePath(roots, PhysicalPath.Resolve(home)) is { } inside

@@ -172,6 +172,7 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
                 ? throw new RejectedException(RejectReason.NotLeader, "Deposed.")
                 : 0;
         await Assert.ThrowsAsync<IOException>(() => _first.StartAsync());
+        Assert.Empty(Directory.GetFiles(_first.Home, "restored-files.*"));
         _log.Applying = null;
 
         await _second.StartAsync();
