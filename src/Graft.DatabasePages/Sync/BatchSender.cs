@@ -267,6 +267,9 @@ internal sealed class BatchRefusedException(TreePath path, string reason) : Exce
     /// <summary>The path of the operation, which is empty if it has none.</summary>
     internal TreePath Path => path;
 
+    /// <summary>What the operator can do.</summary>
+    internal string Remedy { get; init; } = "Free disk space on the nodes, delete the file, or skip it with --exclude.";
+
     internal bool IsRunOver { get; init; }
 
     /// <summary>Whether the batch is in the log, so that its earlier operations were applied.</summary>

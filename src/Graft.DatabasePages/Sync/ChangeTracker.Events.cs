@@ -174,6 +174,11 @@ internal sealed partial class ChangeTracker
             return;
         }
 
+        if (change.IsDirectory)
+        {
+            Removals.Renames.Add(path, change.Kind, change.Cookie);
+        }
+
         switch (change.Kind)
         {
             case FileEventKind.Created or FileEventKind.MovedTo:

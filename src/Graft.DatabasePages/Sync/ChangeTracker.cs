@@ -186,6 +186,7 @@ internal sealed partial class ChangeTracker : IDisposable
         {
             PublishedAt = _taken.Sequence;
             _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
+            Removals.Renames.Confirm();
             foreach (TreePath path in _dirty.Keys)
             {
                 Removals.Confirm(path);

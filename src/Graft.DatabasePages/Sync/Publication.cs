@@ -140,7 +140,7 @@ internal sealed class Publication
 
         _replaced.Add(path);
         _removals.AddRange(
-            _trash is not null && node.Status.Kind == LocalKind.Missing
+            _trash is not null && (node.Status.Kind == LocalKind.Missing || _trash.IsCopied(path))
                 ? _trash.PlanRemoval(path, entry)
                 : [new(path, batch => batch.TryAddDelete(path))]
         );

@@ -22,6 +22,8 @@ internal sealed class RemovalLedger(TimeProvider time)
         Renamed,
     }
 
+    internal DirectoryRenames Renames { get; } = new();
+
     /// <summary>Whether the unpublished outside deletions may be the beginning of a wipe.</summary>
     internal bool HasRecent
     {
@@ -110,6 +112,7 @@ internal sealed class RemovalLedger(TimeProvider time)
 
     internal void BeginPass()
     {
+        Renames.BeginPass();
         lock (_gate)
         {
             _pass++;

@@ -132,7 +132,7 @@ internal sealed class SyncRound
             return IsRunOver
                 ? "The application's files could not be replicated, because this machine is no longer the leader."
                 : $"Could not replicate {_context.Local.Describe(path)}. {refused.Message.TrimEnd('.')}. "
-                    + "Free disk space on the nodes, delete the file, or skip it with --exclude.";
+                    + refused.Remedy;
         }
     }
 
@@ -270,7 +270,7 @@ internal sealed class SyncRound
     {
         TrashPlan? trash = Trash is null
             ? null
-            : new TrashPlan(_context.Tree, _reader.Draft, _tracker, Trash.IsUndecided, _wasRefused);
+            : new TrashPlan(_context.Tree, _reader.Draft, _tracker, _inodes, Trash.IsUndecided, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 

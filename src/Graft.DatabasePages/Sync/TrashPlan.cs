@@ -8,12 +8,14 @@ namespace Graft.DatabasePages;
 /// <param name="tree">The present tree.</param>
 /// <param name="draft">The next state of the tree.</param>
 /// <param name="tracker">The tracker.</param>
+/// <param name="inodes">The inodes of the tree's entries.</param>
 /// <param name="isUndecided">The value of <see cref="Trash.IsUndecided"/>.</param>
 /// <param name="wasRefused">Whether the cluster may be full, so that final deletions must bypass the trash.</param>
 internal sealed class TrashPlan(
     ITreeReader tree,
     TreeDraft draft,
     ChangeTracker tracker,
+    EntryInodes inodes,
     bool isUndecided,
     bool wasRefused
 )
@@ -25,6 +27,10 @@ internal sealed class TrashPlan(
     // The paths whose entries in the trash are deleted or renamed, and the old path for each new one.
     private readonly HashSet<TreePath> _vacated = [];
     private readonly Dictionary<TreePath, TreePath> _renamed = [];
+
+    // The later paths of each renamed directory that the draft doesn't move, and the old paths with their ancestors.
+    private readonly Dictionary<TreePath, List<TreePath>> _copied = [];
+    private readonly HashSet<TreePath> _aboveCopied = [];
 
     /// <summary>The operations that change only the trash. They must precede all others.</summary>
     internal List<PlannedOperation> Preparations { get; } = [];
@@ -39,22 +45,28 @@ internal sealed class TrashPlan(
 
     /// <summary>Applies the application's deletions and renames to the trash. Call this first.</summary>
     /// <param name="moved">The nodes that have moved, parents first.</param>
-    internal void Follow(IEnumerable<DraftNode> moved)
+    /// <exception cref="BatchRefusedException">A path would be too long for the trash.</exception>
+    internal void Follow(DraftNode[] moved)
     {
-        if (!tree.TryFind(TreePath.Trash, out _))
+        if (!isUndecided && !tree.TryFind(TreePath.Trash, out _))
         {
             return;
         }
 
-        DraftNode[] carried = [.. moved.Where(node => KindInTrash(node.Origin!.Value) == TreeEntryKind.Directory)];
+        FindCopied(moved);
+        (TreePath From, TreePath To)[] carried =
+        [
+            .. moved
+                .Select(static node => (From: node.Origin!.Value, To: node.Path))
+                .Concat(_copied.Select(static each => (From: each.Key, To: each.Value[^1])))
+                .Where(each => KindInTrash(each.From) == TreeEntryKind.Directory && CanCarry(each.From, each.To))
+                .OrderBy(static each => each.To.Bytes.Length),
+        ];
 
         // No root has = in its name.
         Dictionary<TreePath, TreePath> parking = carried
             .Index()
-            .ToDictionary(
-                static each => each.Item.Origin!.Value,
-                static each => Trash.PathOf(TreePath.Of($"={each.Index:x}"))
-            );
+            .ToDictionary(static each => each.Item.From, static each => Trash.PathOf(TreePath.Of($"={each.Index:x}")));
 
         // Even a failed call proves that a file's name was in use again. A directory may have existed all along.
         TreePath[] removed =
@@ -74,7 +86,7 @@ internal sealed class TrashPlan(
             );
         }
 
-        foreach ((TreePath from, TreePath to) in carried.Select(static node => (node.Origin!.Value, node.Path)))
+        foreach ((TreePath from, TreePath to) in carried)
         {
             Prepare(to.Parent, from.Parent);
             Preparations.Add(new(to, batch => batch.TryAddMove(parking[from], Trash.PathOf(to))));
@@ -82,7 +94,11 @@ internal sealed class TrashPlan(
         }
     }
 
+    /// <summary>Returns whether a directory was renamed, although the draft doesn't move it.</summary>
+    internal bool IsCopied(TreePath path) => _copied.ContainsKey(path);
+
     /// <summary>Returns the operations that remove an entry and everything inside it from its root.</summary>
+    /// <exception cref="BatchRefusedException">A path would be too long for the trash.</exception>
     internal IEnumerable<PlannedOperation> PlanRemoval(TreePath path, TreeEntry entry)
     {
         List<Func<TreeBatch, bool>> operations = [];
@@ -94,14 +110,70 @@ internal sealed class TrashPlan(
         return operations.Select(operation => new PlannedOperation(path, operation));
     }
 
+    private void FindCopied(DraftNode[] moved)
+    {
+        HashSet<TreePath> taken = [.. moved.Select(static node => node.Path)];
+        foreach (
+            (TreePath from, List<TreePath> names) in tracker.Removals.Renames.List(draft, inodes, tracker.Removals)
+        )
+        {
+            if (draft.FindByOrigin(from) is not { IsMoved: true } && taken.Add(names[^1]))
+            {
+                _copied[from] = names;
+                for (TreePath above = from; _aboveCopied.Add(above); )
+                {
+                    above = above.Parent;
+                }
+            }
+        }
+    }
+
+    private bool CanCarry(TreePath from, TreePath to) =>
+        to.Bytes.Length <= from.Bytes.Length
+        || (
+            CheckLength(to)
+            && tree.List(Trash.PathOf(from)).All(child => CanCarry(from.Child(child.Name), to.Child(child.Name)))
+        );
+
+    // Returns whether the trash can hold a path. If it can't, the publication must wait until the deletions are final.
+    private bool CheckLength(TreePath path)
+    {
+        int limit = TreePath.BytesMax - TreePath.Trash.Bytes.Length - 1;
+        if (path.Bytes.Length > limit && isUndecided)
+        {
+            throw new BatchRefusedException(
+                path,
+                "An outside process has deleted it, and Graft can't keep a copy in case that was an accident, "
+                    + "because the path is too long."
+            )
+            {
+                Remedy = "Wait until the deletion is final, which normally takes 10 to 60 seconds.",
+            };
+        }
+
+        return path.Bytes.Length <= limit;
+    }
+
     // Moves what must be kept, and returns whether that is the whole entry.
     private bool TryMove(TreePath path, TreeEntry entry, List<Func<TreeBatch, bool>> operations)
     {
-        TreePath last = draft.Locate(path);
+        TreePath last = Locate(path);
         bool isTaken = KindInTrash(last) != TreeEntryKind.Free;
         if (!IsKept(path, entry))
         {
-            if (isTaken)
+            bool hasCopy = HasCopy(path);
+            if (hasCopy || _aboveCopied.Contains(path))
+            {
+                foreach (
+                    (TreePath Path, TreeEntry Entry) child in ListRemaining(path)
+                        .Where(each => hasCopy || _aboveCopied.Contains(each.Path))
+                )
+                {
+                    TryMove(child.Path, child.Entry, operations);
+                }
+            }
+
+            if (isTaken && !hasCopy && FindOldPath(last) == path)
             {
                 operations.Add(batch => batch.TryAddDelete(Trash.PathOf(last)));
             }
@@ -109,7 +181,8 @@ internal sealed class TrashPlan(
             return false;
         }
 
-        if (!(entry.Kind == TreeEntryKind.Directory && isTaken) && CountIfAllKept(path, entry) is { } count)
+        bool isMerged = entry.Kind == TreeEntryKind.Directory && (isTaken || _prepared.Contains(last));
+        if (!isMerged && CountIfAllKept(path, entry) is { } count)
         {
             Prepare(last.Parent, path.Parent);
             operations.Add(batch => batch.TryAddMove(path, Trash.PathOf(last)));
@@ -134,16 +207,48 @@ internal sealed class TrashPlan(
     private bool IsKept(TreePath path, in TreeEntry entry)
     {
         // A renamed directory has no watch at first, and the application's hint may name an intermediate path.
-        TreePath last = draft.Locate(path);
+        TreePath last = Locate(path);
         return (isUndecided || !wasRefused)
             && entry.Kind != TreeEntryKind.Database
-            && TreePath.Trash.Bytes.Length + 1 + last.Bytes.Length <= TreePath.BytesMax
+            && !HasCopy(path)
             && !tracker.Databases.Owns(path)
             && (
-                tracker.Removals.IsOutside(path, above => draft.FindByOrigin(above) is { IsMoved: true })
-                ?? (last == path || (tracker.Removals.IsOutside(last) ?? isUndecided))
-            );
+                tracker.Removals.IsOutside(path, above =>
+                    IsCopied(above) || draft.FindByOrigin(above) is { IsMoved: true }
+                )
+                ?? (
+                    last == path
+                    || (tracker.Removals.IsOutside(last) ?? (isUndecided && !WasDeletedBetweenRenames(path)))
+                )
+            )
+            && CheckLength(last);
     }
+
+    private bool WasDeletedBetweenRenames(TreePath path) =>
+        _copied.Any(each =>
+            path.Parent.IsAtOrBelow(each.Key)
+            && each.Value.Exists(name =>
+                tracker.Removals.IsOutside(name.Child(path.Bytes.Span[(each.Key.Bytes.Length + 1)..]), name.Equals)
+                == false
+            )
+        );
+
+    private TreePath Locate(TreePath path) =>
+        _copied.Count == 0 || path.IsEmpty || draft.FindByOrigin(path) is { IsMoved: true } ? draft.Locate(path)
+        : _copied.TryGetValue(path, out List<TreePath>? names) ? names[^1]
+        : Locate(path.Parent).Child(path.Name.Span);
+
+    // Returns whether an entry is deleted only because it is published again under a directory's new name.
+    private bool HasCopy(TreePath path) =>
+        IsCopied(path)
+        || (
+            _copied.Count > 0
+            && Locate(path) is var last
+            && last != draft.Locate(path)
+            && FindNode(last) is { Status.Kind: not LocalKind.Missing }
+        );
+
+    private DraftNode? FindNode(TreePath path) => path.IsEmpty ? draft.Top : FindNode(path.Parent)?.Find(path);
 
     // The publication first moves out the entries that the draft has at another path.
     private IEnumerable<(TreePath Path, TreeEntry Entry)> ListRemaining(TreePath directory) =>

@@ -247,6 +247,86 @@ public sealed partial class DirectorySyncTests
         Assert.Empty(await RestoreTrashAsync());
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_path_too_long_for_the_trash_waits_until_its_deletion_is_final(bool isRenamed, bool waits)
+    {
+        ModelInode top = AddDirectory("a");
+        ModelInode deepest = Enumerable
+            .Range(0, 16)
+            .Aggregate(top, (parent, _) => _files.Add(parent, new string('d', 250), LocalKind.Directory));
+        ModelInode file = Write(deepest, [1], new string('f', (isRenamed ? 4081 : 4082) - deepest.Path.Length));
+        string path = file.Path;
+        await CommitAsync();
+        _files.Delete(file);
+        if (isRenamed)
+        {
+            await CommitAsync();
+            RenameAsApplication(top, "ab");
+        }
+
+        Assert.Contains("too long. Wait until", await TryCommitAsync(), StringComparison.Ordinal);
+        if (waits)
+        {
+            await PassTimeAsync(10);
+            await CommitAsync();
+        }
+
+        Assert.Equal(waits ? [] : [path], (await RestoreTrashAsync()).Where(static each => each.EndsWith('f')));
+    }
+
+    [Theory]
+    [InlineData("", "r/b r/b/1 r/b/2")]
+    [InlineData("database", "r/b r/b/1 r/b/2 r/b/db")]
+    [InlineData("new parent", "r/c r/c/b r/c/b/1 r/c/b/2")]
+    [InlineData("name reused", "r/a r/b r/b/1 r/b/2")]
+    [InlineData("wiped", "r/b r/b/1 r/b/2")]
+    [InlineData("replaced", "r/b")]
+    public async Task The_trash_follows_the_rename_of_an_emptied_directory(string variant, string expected)
+    {
+        ModelInode directory = AddDirectory("a");
+        ModelInode[] files = [.. Enumerable.Range(0, 4).Select(n => Write(directory, [1], $"{n}"))];
+        if (variant is "database")
+        {
+            _files.Add(directory, "db", LocalKind.File);
+            _sync.Add(FileHint.PromotedEmpty, 0, TreePath.Of("r/a/db"));
+        }
+
+        await CommitAsync();
+        _files.Delete(files[1]);
+        await CommitAsync();
+
+        _files.Delete(files[2]);
+        Delete(files[0]);
+        _sync.Add(FileHint.Released, 0, TreePath.Of("r/a/db"));
+        RenameAsApplication(directory, "b");
+        Delete(files[3]);
+        switch (variant)
+        {
+            case "new parent":
+                _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/b"));
+                _files.Rename(directory, AddDirectory("c"), "b");
+                break;
+            case "name reused":
+                AddDirectory("a");
+                break;
+            case "wiped":
+                _files.Delete(directory);
+                break;
+            case "replaced":
+                Delete(directory);
+                Assert.Equal(directory.Number, AddDirectory("b").Number);
+                break;
+        }
+
+        await CommitAsync();
+
+        Assert.Equal(expected, string.Join(' ', await RestoreTrashAsync()));
+    }
+
     private void RenameAsApplication(ModelInode inode, string name)
     {
         _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
