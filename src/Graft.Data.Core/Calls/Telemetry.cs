@@ -99,12 +99,7 @@ internal static class Telemetry
         return true;
     }
 
-    private static void Describe(
-        Activity? activity,
-        IReadOnlyList<BoundStatement> statements,
-        string summary,
-        NodeAddress server
-    )
+    private static void Describe(Activity? activity, BoundStatement[] statements, string summary, NodeAddress server)
     {
         if (activity is not { IsAllDataRequested: true })
         {
@@ -125,7 +120,7 @@ internal static class Telemetry
         }
         else
         {
-            activity.SetTag("db.operation.batch.size", statements.Count);
+            activity.SetTag("db.operation.batch.size", statements.Length);
         }
     }
 

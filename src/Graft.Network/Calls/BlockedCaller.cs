@@ -62,7 +62,9 @@ internal sealed class BlockedCaller
                 call.ResumeHere();
             }
 
+#pragma warning disable MA0100 // The task has completed.
             return task;
+#pragma warning restore MA0100
         }
         finally
         {

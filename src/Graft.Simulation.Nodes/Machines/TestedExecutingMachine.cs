@@ -58,7 +58,9 @@ internal sealed class TestedExecutingMachine(
     public ValueTask<ExpandedCommit>? Expand(ReadOnlyMemory<byte> command)
     {
         ReadOnlyMemory<byte> reference = Subject.CommandIn(command);
+#pragma warning disable CA2012 // The task is returned, as a nullable value.
         return Locking.Expand(reference) is { } expanding ? AddNameAsync(expanding) : null;
+#pragma warning restore CA2012
 
         async ValueTask<ExpandedCommit> AddNameAsync(ValueTask<ExpandedCommit> pending)
         {
