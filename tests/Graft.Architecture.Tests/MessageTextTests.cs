@@ -17,6 +17,7 @@ public sealed partial class MessageTextTests
         ["src/Graft.Cli/Verbs/RestoreVerb.cs"] = "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
         ["src/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
         ["src/Graft.Sql/Calls/SqlParts.cs"] = "the replicated result of a frozen rule set has no distinct code",
+        ["src/Graft.Sql/Commands/CommitReference.cs"] = "released leaders reject a reference without a distinct code",
         ["src/Graft.Sqlite/Applying/StatementErrors.cs"] =
             "SQLite reports a misplaced VACUUM as SQLITE_ERROR, and its constraint errors contain names to redact",
         ["src/Graft.Sqlite/Failures/SqlErrors.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",

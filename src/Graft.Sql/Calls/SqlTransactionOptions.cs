@@ -4,6 +4,7 @@ namespace Graft.Sqlite;
 public sealed record SqlTransactionOptions
 {
     /// <summary>The upper limit on any transaction's lifetime, regardless of <see cref="LifeMax"/>.</summary>
+    /// <remarks>Up to five minutes of waiting for the write lock don't count.</remarks>
     public static readonly TimeSpan LifeCeiling = TimeSpan.FromMinutes(10);
 
     /// <summary>

@@ -70,6 +70,7 @@ internal sealed class QueryJob(
 
     private async Task CompleteAsync()
     {
+        CallerContext.Leave();
         ReadOnlyMemory<byte>? result = null;
         try
         {
