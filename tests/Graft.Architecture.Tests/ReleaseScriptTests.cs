@@ -138,6 +138,7 @@ public sealed class ReleaseScriptTests : IDisposable
             new ProcessStartInfo("bash", ["-c", Prelude + script, Repository.Root])
             {
                 RedirectStandardOutput = true,
+                UseShellExecute = false,
                 WorkingDirectory = _directory,
             }
         )!;

@@ -112,11 +112,17 @@ public sealed class ExpensiveWriteSchedulerTests
         {
             await using SqlTransaction transaction = await SqlTransaction.BeginAsync(
                 (query, level, cancel) => client.QueryAsync(query, level, TimeSpan.FromMinutes(1), cancel),
-                (command, cancel) =>
+                async (command, cancel) =>
                 {
+                    // The node expands a reference before it schedules the commit.
+                    if (((ILockingStateMachine)server.Server.Database.Machine).Expand(command) is { } expanding)
+                    {
+                        command = (await expanding).Command;
+                    }
+
                     needs.Add(turns.Needs(command));
                     Assert.Equal(SqlRequest.StepBudgetMax, SqlWire.StepBudgetOf(command, out _));
-                    return client.WriteAsync(command, TimeSpan.FromMinutes(1), cancel);
+                    return await client.WriteAsync(command, TimeSpan.FromMinutes(1), cancel);
                 },
                 new SqlTransactionOptions { StepBudget = SqlRequest.StepBudgetMax },
                 cancellation
