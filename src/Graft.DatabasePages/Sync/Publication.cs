@@ -14,6 +14,7 @@ internal sealed class Publication
     private readonly List<PlannedOperation> _placements = [];
     private readonly HashSet<DraftNode> _aboveMoves = [];
     private readonly List<TreePath> _replaced = [];
+    private readonly List<(TreePath Path, TreeEntry Entry)> _trashCandidates = [];
     private readonly List<TreePath> _added = [];
     private int _parked;
     private int _touchedDirectories;
@@ -34,6 +35,7 @@ internal sealed class Publication
         }
 
         Array.ForEach(Nodes, Plan);
+        _removals.AddRange(trash?.PlanRemovals(_trashCandidates) ?? []);
 
         // An entry must leave a directory before that directory is moved or deleted.
         Structure =
@@ -139,11 +141,15 @@ internal sealed class Publication
         }
 
         _replaced.Add(path);
-        _removals.AddRange(
-            _trash is not null && (node.Status.Kind == LocalKind.Missing || _trash.IsCopied(path))
-                ? _trash.PlanRemoval(path, entry)
-                : [new(path, batch => batch.TryAddDelete(path))]
-        );
+        if (_trash is not null && (node.Status.Kind == LocalKind.Missing || _trash.IsCopied(path)))
+        {
+            _trashCandidates.Add((path, entry));
+        }
+        else
+        {
+            _removals.Add(new(path, batch => batch.TryAddDelete(path)));
+        }
+
         return null;
     }
 

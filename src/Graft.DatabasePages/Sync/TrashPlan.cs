@@ -22,7 +22,9 @@ internal sealed class TrashPlan(
 {
     private static readonly EntryAttributes OwnerOnly = new(0x1C0, 0, 0, 0);
 
+    // The directories that the moves need in the trash, and the paths there that the removals replace or delete.
     private readonly HashSet<TreePath> _prepared = [];
+    private readonly HashSet<TreePath> _overwritten = [];
 
     // The paths whose entries in the trash are deleted or renamed, and the old path for each new one.
     private readonly HashSet<TreePath> _vacated = [];
@@ -97,9 +99,23 @@ internal sealed class TrashPlan(
     /// <summary>Returns whether a directory was renamed, although the draft doesn't move it.</summary>
     internal bool IsCopied(TreePath path) => _copied.ContainsKey(path);
 
-    /// <summary>Returns the operations that remove an entry and everything inside it from its root.</summary>
+    /// <summary>Returns the operations that remove entries and everything inside them from their roots.</summary>
     /// <exception cref="BatchRefusedException">A path would be too long for the trash.</exception>
-    internal IEnumerable<PlannedOperation> PlanRemoval(TreePath path, TreeEntry entry)
+    internal PlannedOperation[] PlanRemovals(List<(TreePath Path, TreeEntry Entry)> entries)
+    {
+        // After a rename, one removal may overwrite a directory that a later one needs, and the tree would refuse the
+        // rest of the publication. The next attempt knows that directory from the start.
+        PlannedOperation[] operations;
+        do
+        {
+            _overwritten.Clear();
+            MovedEntries = 0;
+            operations = [.. entries.SelectMany(each => PlanRemoval(each.Path, each.Entry))];
+        } while (_overwritten.Overlaps(_prepared));
+        return operations;
+    }
+
+    private IEnumerable<PlannedOperation> PlanRemoval(TreePath path, TreeEntry entry)
     {
         List<Func<TreeBatch, bool>> operations = [];
         if (!TryMove(path, entry, operations))
@@ -173,18 +189,23 @@ internal sealed class TrashPlan(
                 }
             }
 
-            if (isTaken && !hasCopy && FindOldPath(last) == path)
+            if (isTaken && !hasCopy && FindOldPath(last) == path && !_prepared.Contains(last))
             {
+                _overwritten.Add(last);
                 operations.Add(batch => batch.TryAddDelete(Trash.PathOf(last)));
             }
 
             return false;
         }
 
-        bool isMerged = entry.Kind == TreeEntryKind.Directory && (isTaken || _prepared.Contains(last));
+        // The trash holds one entry per path, so a file gives way to a directory that other entries need.
+        bool isMerged =
+            _prepared.Contains(last)
+            || (entry.Kind == TreeEntryKind.Directory && (isTaken || _overwritten.Contains(last)));
         if (!isMerged && CountIfAllKept(path, entry) is { } count)
         {
             Prepare(last.Parent, path.Parent);
+            _overwritten.Add(last);
             operations.Add(batch => batch.TryAddMove(path, Trash.PathOf(last)));
             MovedEntries += count;
             return true;
@@ -270,9 +291,14 @@ internal sealed class TrashPlan(
 
     private void Prepare(TreePath path, TreePath original)
     {
-        if (_prepared.Add(path) && KindInTrash(path) != TreeEntryKind.Directory)
+        if (!_prepared.Add(path))
         {
-            Prepare(path.Parent, original.Parent);
+            return;
+        }
+
+        Prepare(path.Parent, original.Parent);
+        if (KindInTrash(path) != TreeEntryKind.Directory)
+        {
             EntryAttributes attributes = tree.TryFind(original, out TreeEntry entry) ? entry.Attributes : OwnerOnly;
             Preparations.Add(new(path, batch => batch.TryAddDirectory(Trash.PathOf(path), attributes)));
             Directories.Add(path);

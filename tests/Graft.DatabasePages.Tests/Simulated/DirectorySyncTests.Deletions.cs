@@ -327,6 +327,42 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(expected, string.Join(' ', await RestoreTrashAsync()));
     }
 
+    [Theory]
+    [InlineData("a", "b")]
+    [InlineData("aa", "b")]
+    [InlineData("a", "bb")]
+    public async Task A_directory_that_moved_into_a_wiped_one_is_restored_there(string outerName, string innerName)
+    {
+        (ModelInode outer, ModelInode inner) = (AddDirectory(outerName), AddDirectory(innerName));
+        (ModelInode first, ModelInode second) = (Write(outer, [1], "1"), Write(inner, [2], "2"));
+        await CommitAsync();
+
+        _files.Delete(first);
+        _sync.Add(FileHint.Removing, Parent, TreePath.Of(inner.Path));
+        _files.Rename(inner, outer, "c");
+        Array.ForEach([second, inner, outer], _files.Delete);
+        await CommitAsync();
+
+        Assert.Empty(ListTree());
+        string top = $"r/{outerName}";
+        Assert.Equal([top, $"{top}/1", $"{top}/c", $"{top}/c/2"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_wiped_directory_is_restored_instead_of_the_deleted_file_whose_name_it_took()
+    {
+        (ModelInode old, ModelInode directory) = (Write(_files.Root, [1], "a"), AddDirectory("b"));
+        ModelInode file = Write(directory, [2]);
+        await CommitAsync();
+
+        _files.Delete(old);
+        RenameAsApplication(directory, "a");
+        Array.ForEach([file, directory], _files.Delete);
+        await CommitAsync();
+
+        Assert.Equal(["r/a", "r/a/file"], await RestoreTrashAsync());
+    }
+
     private void RenameAsApplication(ModelInode inode, string name)
     {
         _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
