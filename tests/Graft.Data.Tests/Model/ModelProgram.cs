@@ -154,7 +154,18 @@ internal sealed class ModelProgram
     private async Task BeginAsync()
     {
         Note("begin");
-        _transaction = await _graft.BeginTransactionAsync(CancellationToken.None);
+        try
+        {
+            _transaction = await _graft.BeginTransactionAsync(CancellationToken.None);
+        }
+        catch (GraftSqlException failed) when (failed.IsTransient)
+        {
+            // Taking the write lock needs a leader. The following steps check that no transaction is left open.
+            Note($"    rejected: {failed.Message}");
+            _counts.Rejected++;
+            return;
+        }
+
         _localTransaction = (SqliteTransaction)await _local.BeginTransactionAsync(CancellationToken.None);
         _isInDoubt = false;
     }
