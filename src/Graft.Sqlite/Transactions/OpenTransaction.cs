@@ -71,6 +71,8 @@ internal sealed class OpenTransaction(
     /// <summary>Whether the transaction writes without the write lock.</summary>
     internal bool IsOptimistic => writeLock is null;
 
+    private bool LocksLate => !IsOptimistic && !Options.TakesWriteLock;
+
     /// <summary>Runs the calls. Created by <see cref="Track"/>, before other threads can use it.</summary>
     internal TransactionRunner Runner => field ??= new TransactionRunner(manager, this, writeLock);
 
@@ -234,12 +236,14 @@ internal sealed class OpenTransaction(
                     throw TransactionRefusedException.Of(changed);
                 }
 
+                string text = request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "";
+                bool locksEarly = LocksLate && _texts.Count == 0 && manager.Conflicts.TryTakeEarlyTurn(text);
                 Runner.AllowTime(request.TimeLimit);
                 TransactionStep step = await CloseOnRefusalAsync(
-                    Runner.CallAsync(call, chunks, cancellation),
+                    Runner.CallAsync(call, chunks, locksEarly, cancellation),
                     cancellation
                 );
-                _texts.Add(request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "");
+                _texts.Add(text);
                 ReadOnlyMemory<byte> result = step.Result;
 
                 // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
@@ -374,7 +378,11 @@ internal sealed class OpenTransaction(
 
         if (failure is { Code: ResultCode.BusySnapshot })
         {
-            manager.RecordConflict(ConflictTable.Find(failure.Message, _texts));
+            manager.Conflicts.Record(ConflictTable.Find(failure.Message, _texts));
+            if (LocksLate && _texts is [var first, ..])
+            {
+                manager.Conflicts.RecordDeferred(first);
+            }
         }
     }
 

@@ -91,6 +91,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     internal async ValueTask<TransactionStep> CallAsync(
         byte[] call,
         ResultChunks? chunks,
+        bool locksEarly,
         CancellationToken cancellation
     )
     {
@@ -99,7 +100,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer without the
         // lock takes it now, and validates its earlier calls. Only running a statement shows whether it writes.
         (bool writes, bool mayLock) = (Last.HasWritten, true);
-        bool mustLock = writes && LacksLock;
+        bool mustLock = (writes || locksEarly) && LacksLock;
         while (true)
         {
             if (mustLock)

@@ -15,6 +15,36 @@ public sealed class HolderTests
     [Theory]
     [InlineData("a")]
     [InlineData("b")]
+    public void A_deferred_transaction_that_is_always_queued_behind_its_rival_does_not_starve(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                bool hasCommitted = false;
+                for (int attempt = 1; !hasCommitted; attempt++)
+                {
+                    Assert.InRange(attempt, 1, 6);
+                    SqlTransaction rival = await at("a").BeginAsync(Locking);
+                    Task trying = IncrementAsync(await at(node).BeginAsync(Deferred));
+                    await world.World.DelayAsync(5 * Flush);
+                    await IncrementAsync(rival);
+                    try
+                    {
+                        await trying;
+                        hasCommitted = true;
+                    }
+                    catch (TransactionConflictException)
+                    {
+                        // Retry, as an application would.
+                    }
+                }
+
+                Assert.Equal("7", await QueryAsync(at("a"), Read));
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
     public void A_first_write_that_times_out_has_no_effect_and_can_be_repeated(string node) =>
         Play(
             async (_, at) =>
