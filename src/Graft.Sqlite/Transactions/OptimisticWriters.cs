@@ -5,7 +5,7 @@ internal sealed class OptimisticWriters(TimeProvider time)
 {
     private const int BusyMin = 8;
 
-    // A transaction that has been silent for this long is no reason to delay other commits.
+    // A transaction that has been silent for this long does not delay other commits.
     private static readonly TimeSpan SilenceMax = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();

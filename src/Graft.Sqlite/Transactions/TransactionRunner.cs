@@ -133,7 +133,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         }
 
         // The fork may lack writes that the executor had, so leave the checks to the commit's replay. But that replay
-        // would report a known foreign key violation as a conflict, which a client would retry in vain.
+        // would report a known foreign key violation as a conflict, which a client would retry without success.
         return
             Last is { HasWritten: true, HasOpenForeignKeys: false }
             && _forkState != ForkState.Current
