@@ -62,7 +62,7 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
         }
     }
 
-#pragma warning disable RS0030 // Simulations record no timings.
+#pragma warning disable RS0030 // Simulations pass their own scheduler.
     private static void OnThreadPool(Action work) =>
         ThreadPool.UnsafeQueueUserWorkItem(static action => action(), work, preferLocal: false);
 #pragma warning restore RS0030
