@@ -11,7 +11,8 @@ internal static class LockOutcomes
             LockOutcome.Off => "The cluster's write lock is off. To make transactions wait for each other, run "
                 + $"{ClusterSetting.WriteLock.EnableCommand}, which requires effects replication",
             LockOutcome.Yielded => "The transaction lost the write lock because it kept other writers waiting "
-                + "while it was idle for the cluster's write-lock setting. Shorten the pause, or raise the setting",
+                + "while it was idle for the cluster's write-lock setting, or for a sixth of it after another holder "
+                + "had stalled. Shorten the pause, or raise the setting",
             LockOutcome.Lost => "The transaction lost the write lock because the leader changed or was unreachable",
             LockOutcome.Held => "A transaction loses the write lock if the leader changes, or if it is idle "
                 + "for the cluster's write-lock setting while other writers wait. In that case, shorten the pause, "

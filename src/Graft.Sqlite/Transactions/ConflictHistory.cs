@@ -3,22 +3,39 @@ namespace Graft.Sqlite;
 /// <summary>Counts a node's conflicts, and finds the transactions that keep having them. Thread-safe.</summary>
 /// <remarks>
 /// The write lock is granted in order. A deferred transaction that reads while its rival is already queued always
-/// loses, and so does its retry. Such a transaction must take the lock before it reads. It is recognized by its first
-/// statement, because a retry may use a new connection.
+/// loses, and so does its retry. Such a transaction must take the lock before it reads. It is recognized by its user
+/// and the shape of its first statement, because a retry may use a new connection and new values. That can also match
+/// a transaction that only reads, so <see cref="TransactionLock.EarlyTimeMax"/> bounds the cost of a mistake.
 /// </remarks>
-internal sealed class ConflictHistory
+internal sealed class ConflictHistory(TimeProvider time)
 {
     // Clients choose the tables and statements, and every status response lists the tables.
     private const int EntriesMax = 100;
+    private const int TextBytesMax = 4096;
 
     private const int LossesMax = 5;
 
-    // The rival may begin with the same statement, and take one of these turns.
-    private const int EarlyTurns = 2;
+    // Long enough for a retry after the usual back-off.
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, long> _tables = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, (int Losses, int Turns)> _deferred = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string? User, string Shape), (int Losses, long At)> _deferred = [];
+
+    /// <summary>Returns a call's first statement, ignoring savepoints, whose names vary.</summary>
+    internal static string? FindFirstStatement(SqlRequest call)
+    {
+        foreach (SqlStatement statement in call.Statements)
+        {
+            string sql = statement.TextBytes <= TextBytesMax ? statement.Sql : "";
+            if (!sql.StartsWith("SAVEPOINT", StringComparison.OrdinalIgnoreCase) || sql.AsSpan(..^1).Contains(';'))
+            {
+                return sql;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Counts a conflict in a table from <see cref="ConflictTable"/>.</summary>
     internal void Record(string table)
@@ -39,31 +56,32 @@ internal sealed class ConflictHistory
     }
 
     /// <summary>Records the conflict of a deferred transaction that began with this statement.</summary>
-    internal void RecordDeferred(string first)
+    internal void RecordDeferred(string? user, string first)
     {
+        (string?, string) key = (user, StatementShape.Of(first));
         lock (_gate)
         {
-            if (!_deferred.TryGetValue(first, out (int Losses, int Turns) known) && _deferred.Count == EntriesMax)
+            if (_deferred.Count == EntriesMax && !_deferred.ContainsKey(key))
             {
                 _deferred.Clear();
             }
 
-            _deferred[first] = known.Losses + 1 < LossesMax ? (known.Losses + 1, known.Turns) : (0, EarlyTurns);
+            _deferred[key] = (Math.Min(CountLosses(key) + 1, LossesMax), time.GetTimestamp());
         }
     }
 
-    /// <summary>Returns whether a deferred transaction must take the lock before this first statement.</summary>
-    internal bool TryTakeEarlyTurn(string first)
+    /// <summary>Returns whether a deferred transaction should take the lock before this first statement.</summary>
+    internal bool IsStarving(string? user, string first)
     {
+        (string?, string) key = (user, StatementShape.Of(first));
         lock (_gate)
         {
-            if (!_deferred.TryGetValue(first, out (int Losses, int Turns) known) || known.Turns == 0)
-            {
-                return false;
-            }
-
-            _deferred[first] = (known.Losses, known.Turns - 1);
-            return true;
+            return CountLosses(key) == LossesMax;
         }
     }
+
+    private int CountLosses((string?, string) key) =>
+        _deferred.TryGetValue(key, out (int Losses, long At) known) && time.GetElapsedTime(known.At) < Window
+            ? known.Losses
+            : 0;
 }

@@ -36,6 +36,7 @@ internal sealed class OpenTransaction(
     private readonly List<string> _texts = [];
     private long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
+    private string? _firstText;
     private IRowIds? _ids;
     private SqlFailure? _endReason;
     private long _bytes;
@@ -237,7 +238,13 @@ internal sealed class OpenTransaction(
                 }
 
                 string text = request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "";
-                bool locksEarly = LocksLate && _texts.Count == 0 && manager.Conflicts.TryTakeEarlyTurn(text);
+                bool locksEarly = false;
+                if (LocksLate && _firstText is null && ConflictHistory.FindFirstStatement(request) is { } found)
+                {
+                    _firstText = found;
+                    locksEarly = manager.Conflicts.IsStarving(Options.User, found);
+                }
+
                 Runner.AllowTime(request.TimeLimit);
                 TransactionStep step = await CloseOnRefusalAsync(
                     Runner.CallAsync(call, chunks, locksEarly, cancellation),
@@ -379,9 +386,9 @@ internal sealed class OpenTransaction(
         if (failure is { Code: ResultCode.BusySnapshot })
         {
             manager.Conflicts.Record(ConflictTable.Find(failure.Message, _texts));
-            if (LocksLate && _texts is [var first, ..])
+            if (_firstText is not null)
             {
-                manager.Conflicts.RecordDeferred(first);
+                manager.Conflicts.RecordDeferred(Options.User, _firstText);
             }
         }
     }

@@ -14,7 +14,12 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
 {
     private const long Busy = long.MinValue;
 
+    /// <summary>The longest that a deferred transaction waits for the lock, or holds it, before it writes.</summary>
+    internal static readonly TimeSpan EarlyTimeMax = TimeSpan.FromMilliseconds(500);
+
     private readonly CancellationTokenSource _released = new();
+    private readonly Lock _gate = new();
+    private ITimer? _earlyTimer;
     private LockRequest? _request;
     private long _idleSince = Busy;
     private long _waitedTicks;
@@ -95,6 +100,37 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
         Volatile.Write(ref _request, granted);
     }
 
+    /// <summary>Gives up the grant after <see cref="EarlyTimeMax"/>, unless <see cref="Keep"/> is called.</summary>
+    internal void ReleaseUnlessKept()
+    {
+        LockRequest request = _request!;
+        lock (_gate)
+        {
+            _earlyTimer = time.CreateTimer(Expire, null, EarlyTimeMax, Timeout.InfiniteTimeSpan);
+        }
+
+        void Expire(object? _)
+        {
+            lock (_gate)
+            {
+                if (_earlyTimer is not null)
+                {
+                    writeLock.Release(request);
+                }
+            }
+        }
+    }
+
+    /// <summary>Cancels <see cref="ReleaseUnlessKept"/>. If that is too late, the lock is lost. Thread-safe.</summary>
+    internal void Keep()
+    {
+        lock (_gate)
+        {
+            _earlyTimer?.Dispose();
+            _earlyTimer = null;
+        }
+    }
+
     /// <inheritdoc cref="IWriteLock.WaitForEarlierWritesAsync"/>
     internal Task<bool> WaitForEarlierWritesAsync() => writeLock.WaitForEarlierWritesAsync(_request!);
 
@@ -132,6 +168,7 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     internal void Release()
     {
         _released.Cancel();
+        Keep();
         if (Volatile.Read(ref _request) is { } request)
         {
             writeLock.Release(request);

@@ -96,23 +96,32 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     )
     {
         await (writeLock?.ConfirmAsync() ?? Task.CompletedTask);
+        TimeSpan waitedMax = (writeLock?.Waited ?? default) + owner.LockTimeout;
+        if (locksEarly && writeLock is { IsRequested: false } && LacksLock)
+        {
+            await TryLockEarlyAsync(cancellation);
+        }
 
         // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer without the
         // lock takes it now, and validates its earlier calls. Only running a statement shows whether it writes.
         (bool writes, bool mayLock) = (Last.HasWritten, true);
-        bool mustLock = (writes || locksEarly) && LacksLock;
+        bool mustLock = writes && LacksLock;
         while (true)
         {
             if (mustLock)
             {
                 mayLock = false;
-                await AcquireAsync(cancellation);
+                await AcquireAsync(waitedMax - writeLock!.Waited, cancellation);
             }
 
             TransactionStep? step = _executor is null
                 ? await RunOnForkAsync(call, chunks)
                 : await TryRunOnExecutorAsync(call, chunks);
             writes |= step is { HasWritten: true };
+            if (writes)
+            {
+                writeLock?.Keep();
+            }
 
             // Decide only once, because the setting can change, and only taking the lock undoes a discarded step.
             mustLock = writes && mayLock && LacksLock;
@@ -325,10 +334,25 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
 
     private Task RunAsync(byte[]? call, Action work) => manager.Workers.RunAsync(() => Activity.Run(call, work));
 
-    private async ValueTask AcquireAsync(CancellationToken cancellation)
+    private async ValueTask TryLockEarlyAsync(CancellationToken cancellation)
     {
-        bool isFirst = !writeLock!.IsRequested;
-        (_loss, _forkState) = (owner.LockOutcome, ForkState.Stale);
+        try
+        {
+            long ticks = Math.Min(TransactionLock.EarlyTimeMax.Ticks, owner.LockTimeout.Ticks / 2);
+            await AcquireAsync(new TimeSpan(ticks), cancellation);
+            writeLock!.ReleaseUnlessKept();
+        }
+        catch (TransactionRefusedException timeout) when (timeout.IsLockTimeout)
+        {
+            // The transaction may only read, so it continues on its snapshot.
+        }
+    }
+
+    private async ValueTask AcquireAsync(TimeSpan waitMax, CancellationToken cancellation)
+    {
+        // An early lock that was released before any write doesn't count.
+        bool isFirst = !writeLock!.IsRequested || (writeLock.State == WriteLockState.Released && !Last.HasWritten);
+        (_loss, _forkState) = (isFirst ? LockOutcome.NotRequested : owner.LockOutcome, ForkState.Stale);
         await LeaveExecutorAsync();
         try
         {
@@ -352,7 +376,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         await ForkAgainAsync();
         Begin(_forked!);
 
-        Task WaitAsync(CancellationToken token) => writeLock.AcquireAsync(Head.Seed, owner.LockTimeout, token);
+        Task WaitAsync(CancellationToken token) => writeLock.AcquireAsync(Head.Seed, waitMax, token);
     }
 
     private async ValueTask LeaveExecutorAsync()

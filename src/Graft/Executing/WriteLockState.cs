@@ -6,7 +6,7 @@ internal enum WriteLockState : byte
     Waiting = 0,
     Held = 1,
 
-    /// <summary>The transaction has ended, or its commit has entered the leader's queue.</summary>
+    /// <summary>The transaction has given up the lock, or its commit has entered the leader's queue.</summary>
     Released = 2,
 
     /// <summary>The holder stalled while others were waiting.</summary>

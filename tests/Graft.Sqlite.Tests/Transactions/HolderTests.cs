@@ -19,26 +19,75 @@ public sealed class HolderTests
         Play(
             async (world, at) =>
             {
-                bool hasCommitted = false;
-                for (int attempt = 1; !hasCommitted; attempt++)
+                await LoseFiveTimesAsync(at("a"), at(node));
+
+                // Readers with the same first statement don't use up the writer's turn.
+                for (int i = 0; i < 3; i++)
                 {
-                    Assert.InRange(attempt, 1, 6);
-                    SqlTransaction rival = await at("a").BeginAsync(Locking);
-                    Task trying = IncrementAsync(await at(node).BeginAsync(Deferred));
-                    await world.World.DelayAsync(5 * Flush);
-                    await IncrementAsync(rival);
-                    try
-                    {
-                        await trying;
-                        hasCommitted = true;
-                    }
-                    catch (TransactionConflictException)
-                    {
-                        // Retry, as an application would.
-                    }
+                    await using SqlTransaction reader = await at(node).BeginAsync(Deferred);
+                    await RunAsync(reader, "SELECT 0");
                 }
 
+                SqlTransaction rival = await at("a").BeginAsync(Locking);
+                Task retry = RetryAsync();
+                await world.World.DelayAsync(5 * Flush);
+                await IncrementAsync(rival);
+                await retry;
+
                 Assert.Equal("7", await QueryAsync(at("a"), Read));
+
+                async Task RetryAsync()
+                {
+                    SqlTransaction transaction = await at(node).BeginAsync(Deferred);
+                    await RunAsync(transaction, "SELECT 6");
+                    await IncrementAsync(transaction);
+                }
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_reader_that_is_mistaken_for_a_starving_writer_waits_and_blocks_only_briefly(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                TimeSpan brief = TransactionLock.EarlyTimeMax + (10 * Flush);
+                await LoseFiveTimesAsync(at("a"), at(node));
+
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                await using SqlTransaction waiting = await at(node).BeginAsync(Deferred);
+                await AssertWithinAsync(brief, RunAsync(waiting, "SELECT 0"));
+                await IncrementAsync(holder);
+
+                SqlTransaction holding = await at(node).BeginAsync(Deferred);
+                await RunAsync(holding, "SELECT 0");
+                await AssertWithinAsync(brief, WriteAsync(at("a"), Insert));
+                await IncrementAsync(holding);
+
+                // After a write, the early lock is an ordinary one.
+                SqlTransaction writer = await at(node).BeginAsync(Deferred);
+                await RunAsync(writer, "SELECT 0");
+                await RunAsync(writer, Insert);
+                Task blocked = WriteAsync(at("a"), Insert);
+                await world.World.DelayAsync(brief);
+                Assert.False(blocked.IsCompleted);
+                await writer.CommitAsync();
+                await blocked;
+
+                await world.World.DelayAsync(TimeSpan.FromSeconds(3));
+                holder = await at("a").BeginAsync(Locking);
+                await using SqlTransaction later = await at(node).BeginAsync(Deferred);
+                await AssertWithinAsync(Flush, RunAsync(later, "SELECT 0"));
+                await IncrementAsync(holder);
+                Assert.Equal("8", await QueryAsync(at("a"), Read));
+                Assert.Equal(0, StatusOf(at("a")).Yields);
+
+                async Task AssertWithinAsync(TimeSpan limit, Task task)
+                {
+                    await world.World.DelayAsync(limit);
+                    Assert.True(task.IsCompletedSuccessfully);
+                }
             }
         );
 
@@ -355,4 +404,18 @@ public sealed class HolderTests
                 Assert.Equal("1", await QueryAsync(at("b"), Read));
             }
         );
+
+    // Each attempt has its own savepoint name and literal, as in an ORM.
+    private static async Task LoseFiveTimesAsync(SqliteDatabase leader, SqliteDatabase node)
+    {
+        for (int i = 1; i <= 5; i++)
+        {
+            await using SqlTransaction loser = await node.BeginAsync(Deferred);
+            await RunAsync(loser, $"SAVEPOINT s{i}");
+            await RunAsync(loser, $"SELECT {i}");
+            await RunAsync(loser, Read);
+            await IncrementAsync(await leader.BeginAsync(Locking));
+            await Assert.ThrowsAsync<TransactionConflictException>(() => IncrementAsync(loser));
+        }
+    }
 }
