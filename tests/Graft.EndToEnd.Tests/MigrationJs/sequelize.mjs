@@ -35,6 +35,7 @@ class LocalDatabase {
 // @libsql/sqlite3 returns read-only rows, but Sequelize modifies the rows that describe an index.
 class RemoteDatabase extends sqlite3.Database {
   all (sql, parameters, done) {
+    if (!done) [parameters, done] = [[], parameters]
     return super.all(sql, parameters, function (error, rows) {
       done.call(this, error, rows?.map(row => ({ ...row })))
     })
@@ -52,6 +53,9 @@ export async function sequelize ({ isLocal, socket }, insertRows) {
   try {
     await db.sync()
     await insertRows()
+    if (!isLocal && (await author.findAll()).length === 0) {
+      throw new Error('findAll returned no rows')
+    }
 
     // changeColumn drops the table with foreign keys on, which in a local file deletes the books. In a cluster, DROP
     // TABLE doesn't cascade.
