@@ -39,7 +39,8 @@ internal sealed class MultiStepCalls(
                 (command, name) => WriteWithinAsync(process, random, command, name, write, resolve),
                 time =>
                     phase.AreCallersDone ? Task.CompletedTask : Task.Delay(time, process.Time, CancellationToken.None),
-                log.Mark
+                log.Mark,
+                () => history.Length
             )
         );
         calls.End(whole, "completed");

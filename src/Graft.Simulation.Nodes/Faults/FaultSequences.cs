@@ -93,31 +93,56 @@ internal sealed class FaultSequences(
         });
     }
 
-    // Transfers leadership. Sometimes the old leader hears nothing of its successor, and keeps receiving lease reads.
+    // Transfers leadership, sometimes several times in a row.
     internal void Transfer(SimulatedNode node, GraftNode leader)
     {
-        SimulatedProcess process = node.Process!;
-        process.Start(() => admin.TransferAsync(node, leader));
+        node.Process!.Start(() => admin.TransferAsync(node, leader));
         SeededRandom random = streams.Faults.Fork();
         if (!random.Chance(400))
         {
             return;
         }
 
+        HideSuccessor(node, leader, random);
+        loop.Root.Start(async () =>
+        {
+            // Few attempts complete within the lease, because the successor must already have the whole log.
+            for (int i = 0; i < 8; i++)
+            {
+                await loop.DelayAsync(options.ElectionTimeout * 2);
+                if (!phase.IsCalm && cluster.Leading is { Running: { } running } next)
+                {
+                    next.Process!.Start(() => admin.TransferAsync(next, running));
+                    HideSuccessor(next, running, random);
+                }
+            }
+        });
+    }
+
+    // The old leader hears nothing of its successor, and keeps receiving lease reads.
+    private void HideSuccessor(SimulatedNode node, GraftNode leader, SeededRandom random)
+    {
+        SimulatedProcess process = node.Process!;
         TimeSpan length = options.ElectionTimeout;
+        SimulatedNode[] others = [.. cluster.Nodes.Where(other => other != node)];
         log.Trace(node.Name, $"can't receive from any node for {length.TotalMilliseconds} ms");
-        networkFaults.Cut(
-            [.. cluster.Nodes.Where(other => other != node).Select(other => (other.Name, node.Name))],
-            length
-        );
+        networkFaults.Cut([.. others.Select(other => (other.Name, node.Name))], length);
         process.Start(async () =>
         {
-            for (int i = 0; i < 16 && !phase.AreCallersDone && node.Running == leader; i++)
+            for (int i = 0; i < 32 && !phase.AreCallersDone && node.Running == leader; i++)
             {
-                await requests.ReadAsync(process, length, ReadConsistency.Lease, random, async query =>
-                    await leader.Group().QueryAsync(query, ReadConsistency.Lease, length, CancellationToken.None)
+                // A read is stale only if the successor has acknowledged a write before the lease ends.
+                if (Array.Find(others, static other => other.IsLeader) is { Running: { } running } successor)
+                {
+                    requests.StartWrite(successor.Process!, running, length, random);
+                }
+
+                process.Start(() =>
+                    requests.ReadAsync(process, length, ReadConsistency.Lease, random, async query =>
+                        await leader.Group().QueryAsync(query, ReadConsistency.Lease, length, CancellationToken.None)
+                    )
                 );
-                await Task.Delay(length / 32, process.Time, CancellationToken.None);
+                await Task.Delay(length / 64, process.Time, CancellationToken.None);
             }
         });
     }

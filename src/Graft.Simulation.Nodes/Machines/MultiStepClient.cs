@@ -12,10 +12,12 @@ namespace Graft.Simulation.Nodes;
 /// </param>
 /// <param name="PauseAsync">Waits, unless the run is about to end.</param>
 /// <param name="Mark">Counts an outcome for the run's report.</param>
+/// <param name="CountApplied">Returns the number of commands that any node has applied.</param>
 internal sealed record MultiStepClient(
     SeededRandom Random,
     Func<ReadOnlyMemory<byte>, ReadConsistency, Task<(QueryResult Result, int Length)>> AskAsync,
     Func<ReadOnlyMemory<byte>, Action<string>, Task<WriteResult>> WriteAsync,
     Func<TimeSpan, Task> PauseAsync,
-    Action<string> Mark
+    Action<string> Mark,
+    Func<int> CountApplied
 );

@@ -159,8 +159,9 @@ internal sealed class OpenTransactions
         ILookup<int, ObservedTransaction> began = _transactions.ToLookup(static observed => observed.Began);
         var state = new ModelState();
 
-        // A holder reads the state at its grant, which can be any state after its request.
-        var unmatched = new List<ObservedTransaction>();
+        // A holder reads the state at its grant, which can be any state after its request. That state must be committed
+        // by the time of each response, even if nothing is lost afterwards.
+        var unmatched = new List<(ObservedTransaction Open, int Steps, int Applied)>();
         for (int length = 0; length <= applied.Count; length++)
         {
             if (length > 0)
@@ -186,11 +187,15 @@ internal sealed class OpenTransactions
                 }
             }
 
-            unmatched.AddRange(began[length].Where(static open => open.Locks));
-            unmatched.RemoveAll(open =>
+            unmatched.AddRange(
+                began[length]
+                    .Where(static open => open.Locks)
+                    .SelectMany(static open => open.Responses.Select(each => (open, each.Steps, each.Applied)))
+            );
+            unmatched.RemoveAll(response =>
             {
-                state.Run(open.Steps, out string? wrong);
-                return wrong is null;
+                state.Run(response.Open.Steps.Take(response.Steps), out string? wrong);
+                return wrong is null && length <= response.Applied;
             });
             foreach (ObservedTransaction open in began[length].Where(static open => !open.Locks))
             {
@@ -204,8 +209,9 @@ internal sealed class OpenTransactions
         }
 
         return unmatched is [var dirty, ..]
-            ? "all results of a transaction must match one committed state: "
-                + $"{dirty.Name}, which asked for the write lock after {dirty.Began} commands"
+            ? "all results of a transaction must match one state that is already committed: "
+                + $"{dirty.Open.Name}, which asked for the write lock after {dirty.Open.Began} commands, "
+                + $"and had {dirty.Steps} results after {dirty.Applied} commands"
             : null;
     }
 
@@ -238,6 +244,7 @@ internal sealed class OpenTransactions
             }
 
             observed.Steps.AddRange(steps.Zip(answer.Results));
+            observed.Responses.Add((observed.Steps.Count, client.CountApplied()));
             parent = observed.Steps.FindLast(static step => step.Step.Kind == StepKind.AddParent).Answer
                 is SqlChange added
                 ? added.LastRowId
@@ -289,6 +296,9 @@ internal sealed class OpenTransactions
 
         /// <summary>Each statement with its result.</summary>
         internal List<(ModelStep Step, SqlResult Answer)> Steps { get; } = [];
+
+        /// <summary>The number of results and of applied commands when each response arrived.</summary>
+        internal List<(int Steps, int Applied)> Responses { get; } = [];
 
         /// <summary>The simulation's name for the commit write; null if none was sent.</summary>
         internal string? Name { get; set; }
