@@ -36,7 +36,7 @@ public sealed class ProgramWorldTests
 
     [Fact]
     public void A_replica_that_meets_a_read_error_when_it_opens_is_rebuilt_from_the_log() =>
-        SeedSearch.Until(29, static seed =>
+        SeedSearch.Until(33, static seed =>
         {
             List<string> trace = [];
             string? journal = null;
