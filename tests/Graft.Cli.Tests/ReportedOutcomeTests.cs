@@ -140,6 +140,34 @@ public sealed class ReportedOutcomeTests : IDisposable
         }
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_script_does_not_run_the_statements_of_a_transaction_whose_BEGIN_failed()
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using GraftServer server = await StartAsync();
+        string peer = server.Address.ToString();
+        await new TestTerminal().ExpectAsync(0, "command", "CREATE TABLE t(a)", "-c", peer);
+        await server.Database.SetClusterSettingAsync(
+            ClusterSetting.WriteLock,
+            TimeSpan.FromMinutes(1),
+            cancellation: cancellation
+        );
+        await using SqlTransaction holder = await server.Database.BeginAsync(
+            new() { TakesWriteLock = true },
+            cancellation: cancellation
+        );
+        var shell = new TestTerminal
+        {
+            Input = ".bail off\nBEGIN IMMEDIATE;\nSELECT 'inside';\nROLLBACK;\nSELECT 'after';\n",
+        };
+
+        await shell.ExpectAsync(7, "sql", "--timeout", "10s", "-c", peer);
+
+        Assert.DoesNotContain("inside", shell.Out, StringComparison.Ordinal);
+        Assert.Contains("after", shell.Out, StringComparison.Ordinal);
+    }
+
     private async Task<GraftServer> StartAsync() =>
         await GraftServer.StartAsync(
             new ServerOptions

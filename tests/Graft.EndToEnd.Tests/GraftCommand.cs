@@ -23,15 +23,17 @@ internal sealed record GraftCommand(int Code, string Out, string Error)
     /// <param name="cancellation">Canceled when the test times out.</param>
     /// <param name="directory">The working directory. Defaults to that of the test.</param>
     /// <param name="expectedCode">The exit code that the caller asserts, which determines the timeout.</param>
+    /// <param name="program">Another build to run instead of <see cref="Program"/>.</param>
     internal static async Task<GraftCommand> RunAsync(
         string input,
         string[] typed,
         CancellationToken cancellation,
         string? directory = null,
-        int? expectedCode = null
+        int? expectedCode = null,
+        string? program = null
     )
     {
-        string[] command = ExampleProcess.CommandOf(Program);
+        string[] command = ExampleProcess.CommandOf(program ?? Program);
         var start = new ProcessStartInfo(command[0], [.. command[1..], .. typed])
         {
             RedirectStandardInput = true,

@@ -68,6 +68,9 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         await _nodes.StartAsync(3);
         await ExecuteAsync(ScriptDraws.Schema);
         await ExecuteAsync("CREATE TABLE writes(id INTEGER PRIMARY KEY, client INTEGER, number INTEGER)");
+        await ExecuteAsync("CREATE TABLE shell_writes(id INTEGER PRIMARY KEY)");
+        string released = _nodes.Program;
+        await RunTransactionsAsync(GraftCommand.Program);
         _nodes.Program = GraftCommand.Project;
         var random = new SeededRandom(Settings.ChaosSeed);
         var writers = new List<HttpWriter>();
@@ -94,6 +97,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             () => _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound),
             status => status.Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal)
         );
+        await RunTransactionsAsync(released);
 
         writers.ForEach(static writer => writer.Dispose());
     }
@@ -128,6 +132,28 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         await stop.CancelAsync();
         await writing;
         return clients;
+    }
+
+    // Runs interactive transactions with the native client of one version against the servers of the other.
+    private async Task RunTransactionsAsync(string program)
+    {
+        // The shells of older releases have no interactive transactions with the write lock.
+        if (Settings.ReleasedCommit is "57ae7eb5" or "782ee02e" or "ac1acd65")
+        {
+            return;
+        }
+
+        const string Count = "SELECT count(*) FROM shell_writes;";
+        const string Body = $"{Count}\nINSERT INTO shell_writes DEFAULT VALUES;\n{Count}\nCOMMIT;";
+        GraftCommand shell = await GraftCommand.RunAsync(
+            $"DELETE FROM shell_writes;\nBEGIN IMMEDIATE;\n{Body}\nBEGIN;\n{Body}\n{Count}\n",
+            ["sql", "-c", _nodes.Addresses[0], "--timeout", HangLimit.Argument],
+            _nodes.Bound,
+            program: program
+        );
+
+        Assert.True(shell.Code == 0, shell.Error);
+        Assert.Equal("01122", string.Concat(shell.Out.Where(char.IsAsciiDigit)));
     }
 
     private async Task ReplaceAsync(int at)
