@@ -1,36 +1,28 @@
-using Xunit.Sdk;
-using Xunit.v3;
+using Graft.Testing;
 
 [assembly: TestCollectionOrderer(typeof(Graft.EndToEnd.Tests.LongestFirst))]
 
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>Starts the slowest test classes first. One that started last would run alone at the end.</summary>
-internal sealed class LongestFirst : ITestCollectionOrderer
-{
-    private static readonly string[] Longest =
-    [
-        nameof(PackageTests),
+/// <remarks><see cref="Busy"/> follows the classes that compare exact output, which an election could change.</remarks>
+internal sealed class LongestFirst()
+    : NamedFirst(
+        nameof(NuGetPackageTests),
         nameof(ReleasedNodesTests),
+        nameof(Programs.RunUpgradeTests),
         nameof(SessionTests),
-        nameof(Busy),
-        nameof(PodTests),
-        nameof(PageTests),
-        nameof(TutorialTests),
         nameof(EmergencyTests),
         nameof(LostClusterTests),
+        nameof(PageTests),
+        nameof(TutorialTests),
+        nameof(Programs.ShrinkingTests),
+        nameof(Programs.HealthTests),
         nameof(Programs.DatabaseFileTests),
         nameof(SecurityTests),
-    ];
-
-    public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(
-        IReadOnlyCollection<TTestCollection> testCollections
-    )
-        where TTestCollection : ITestCollection =>
-        [.. testCollections.OrderBy(static each => PlaceOf(each.TestCollectionDisplayName))];
-
-    private static int PlaceOf(string collection) =>
-        Array.FindIndex(Longest, name => collection.Contains(name, StringComparison.Ordinal)) is >= 0 and int place
-            ? place
-            : Longest.Length;
-}
+        nameof(ChartTests),
+        nameof(PodTests),
+        nameof(Busy),
+        nameof(BucketTests),
+        nameof(MigrationToolTests)
+    );
