@@ -118,6 +118,7 @@ public sealed class NuGetPackageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
     public async Task The_program_of_the_template_runs_in_a_new_console_project()
     {
         TypeSource();

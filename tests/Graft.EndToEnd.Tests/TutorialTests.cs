@@ -11,22 +11,13 @@ public sealed partial class TutorialTests
 {
     internal const string Database = "docs/server/database-in-your-app.md";
 
-    [Theory]
-    [InlineData(PageTests.Embedding)]
-    [InlineData(Database)]
-    public async Task The_tutorial_works_as_documented(string page)
-    {
-        using CancellationTokenSource bound = HangLimit.Start();
-        using var session = new PageSession();
-        session.ForbidNewBuildServers();
+    [Fact]
+    public Task The_database_tutorial_works_as_documented() => AssertAsync(Database);
 
-        // The repository is already built, and other tests use its output.
-        session.Environment["BuildProjectReferences"] = "false";
-
-        // Building the packages takes a minute and NuGetPackageTests covers it, so use project references here.
-        Type(session, page, static text => Package().Replace(text, "add reference $$GRAFT/src/${name}/${name}.csproj"));
-        await session.AssertAsync(bound.Token);
-    }
+    // In CI, NuGetPackageTests runs the same page with packages.
+    [Fact]
+    [Trait("Tier", "Long")]
+    public Task The_embedding_tutorial_works_as_documented() => AssertAsync(PageTests.Embedding);
 
     /// <summary>
     /// Queues a page's commands, each transformed by <paramref name="change"/>, and writes its files.
@@ -49,6 +40,20 @@ public sealed partial class TutorialTests
                 session.Type(command with { Text = change(command.Text) });
             }
         }
+    }
+
+    private static async Task AssertAsync(string page)
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        using var session = new PageSession();
+        session.ForbidNewBuildServers();
+
+        // The repository is already built, and other tests use its output.
+        session.Environment["BuildProjectReferences"] = "false";
+
+        // Building the packages takes a minute and NuGetPackageTests covers it, so use project references here.
+        Type(session, page, static text => Package().Replace(text, "add reference $$GRAFT/src/${name}/${name}.csproj"));
+        await session.AssertAsync(bound.Token);
     }
 
     [GeneratedRegex(
