@@ -31,8 +31,9 @@ public sealed class BucketTests : IAsyncDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
+    // One test, because a new SeaweedFS server delays its first upload by about 15 seconds.
     [Fact]
-    public async Task A_bucket_satisfies_the_store_contract()
+    public async Task A_bucket_satisfies_the_store_contract_and_paginates_large_listings()
     {
         string prefix = Path.GetFileName(_directory);
         using BucketStore store = await OpenAsync($"acme/{prefix}");
@@ -41,13 +42,6 @@ public sealed class BucketTests : IAsyncDisposable
         await StoreContract.CheckAsync(store, _bound.Token);
 
         Assert.Equal($"{prefix}/a/b/1", (await whole.ListAsync($"{prefix}/", "", _bound.Token)).Objects[0].Name);
-    }
-
-    [Fact]
-    public async Task Large_listings_are_paginated()
-    {
-        using BucketStore store = await OpenAsync($"acme/{Path.GetFileName(_directory)}");
-
         await StoreContract.CheckPagesAsync(store, _bound.Token);
     }
 

@@ -24,6 +24,13 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
         """;
 
+    // The cluster has its own CA. Loading the system's root certificates would almost double a command's CPU time.
+    private static readonly (string Name, string Value)[] NoSystemRoots =
+    [
+        ("SSL_CERT_FILE", "/dev/null"),
+        ("SSL_CERT_DIR", "/nonexistent"),
+    ];
+
     private readonly CancellationTokenSource _bound;
     private readonly string _root = Directory.CreateTempSubdirectory("graft-machines-").FullName;
     private readonly string[] _addresses = [.. Enumerable.Range(0, Count).Select(_ => $"{FreePorts.Reserve()}")];
@@ -191,7 +198,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             return ExampleProcess.Start(
                 GraftCommand.Project,
                 ["run", _addresses[machine], .. Site(machine).Select(word => Here(machine, word))],
-                ("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml"))
+                [("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml")), .. NoSystemRoots]
             );
         }
 
@@ -213,7 +220,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         return ExampleProcess.Start(
             GraftCommand.Project,
             [.. words, "--tied"],
-            ("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml"))
+            [("GRAFT_CONFIG", PathOn(machine, "/etc/graft/graft.yml")), .. NoSystemRoots]
         );
     }
 
@@ -227,6 +234,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             UseShellExecute = false,
         };
         start.Environment["GRAFT_PROGRAM"] = GraftCommand.InShell;
+        Array.ForEach(NoSystemRoots, each => start.Environment[each.Name] = each.Value);
 
         // Bootstrapping waits for three processes to start, and no test expects it to time out.
         start.Environment["GRAFT_TIMEOUT"] = line.StartsWith("graft bootstrap", StringComparison.Ordinal)

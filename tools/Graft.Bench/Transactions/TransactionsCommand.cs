@@ -181,7 +181,9 @@ internal static class TransactionsCommand
             ? arguments.WarmSeconds ?? Math.Min(WarmingMax, arguments.Seconds * 5)
             : arguments.Seconds;
         TimeSpan pause = isWarming ? default : arguments.Pause;
-        var window = new LoadWindow(arguments.Commits);
+
+        // The warm-up has many clients, whose conflicts would take most of a smoke test's time.
+        var window = new LoadWindow(isWarming && arguments.Commits is not null ? 1 : arguments.Commits);
         var tally = new TransactionTally();
         PlainWriter[] plain = [.. Enumerable.Range(0, writers).Select(_ => new PlainWriter(cluster.Leader, window))];
         LoopClient[] all =
