@@ -2,6 +2,7 @@ using Graft.Consensus;
 using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Server;
+using Graft.Sqlite;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -166,6 +167,11 @@ internal sealed class ProgramNode : IAsyncDisposable
                 DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
                 IsNewerDatabase = name => _files.TryPrepareImport(name, _machine.Tree, _stop.Token),
                 DatabaseImported = _files.ConfirmImport,
+
+                // This rule set takes effect when the last node has left release 0.4.0, and prevents a rollback.
+                HasOldMembers = () =>
+                    !Server.Database.Machine.HasAgreed
+                    || Server.Database.Machine.SqlRulesVersion < RuleSets.Sixth.Number,
             };
         }
 

@@ -8,8 +8,8 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="node">The connection to the node.</param>
-/// <param name="reportsOpens">Whether to report opens and truncations, which a node of release 0.3.0 needs.</param>
-internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool reportsOpens)
+/// <param name="tracker">Null for a node of release 0.3.0, which needs hints of opens and truncations.</param>
+internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracker? tracker)
 {
     private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
     private readonly CallerStatus _caller = new();
@@ -51,12 +51,13 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool report
     /// <remarks>The node would attribute an outside deletion of those entries to the application.</remarks>
     internal void OnDelete(int thread, CallerPath path)
     {
+        ReadOnlySpan<byte> real = FindReplicated(thread, path, path.Status.Kind);
         try
         {
             if (
                 path.Status.Kind == FileKind.Directory
-                && roots.TryGetTreePath(path.Real, _treePath, out _)
-                && Directory.EnumerateFileSystemEntries(Encoding.UTF8.GetString(path.Real)).Any()
+                && roots.IsReplicated(real)
+                && Directory.EnumerateFileSystemEntries(Encoding.UTF8.GetString(real)).Any()
             )
             {
                 return;
@@ -67,12 +68,29 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool report
             // The directory may be empty.
         }
 
-        OnRemove(thread, path);
+        TrySendRemoval(thread, real, path.Status.Kind);
     }
 
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
-    internal void OnRemove(int thread, CallerPath path) => SendHint(HintKind.Removing, thread, path);
+    internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
+    {
+        FileKind kind = from.Status.Kind;
+        bool isSent = TrySendRemoval(thread, FindReplicated(thread, from, kind), kind);
+        if (isExchange)
+        {
+            isSent &= TrySendRemoval(thread, FindReplicated(thread, to, to.Status.Kind), to.Status.Kind);
+        }
+
+        if (isSent && (kind == FileKind.Directory || (isExchange && to.Status.Kind == FileKind.Directory)))
+        {
+            TrySendName(
+                isExchange ? HintKind.Exchanging : HintKind.RenamingTo,
+                thread,
+                FindReplicated(thread, to, kind)
+            );
+        }
+    }
 
     internal void OnFlush(int thread, int descriptor, in FileStatus file) =>
         SendHint(HintKind.Synced, thread, descriptor, file);
@@ -80,6 +98,29 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool report
     /// <summary>Records an <c>ftruncate</c>, after which even <c>O_APPEND</c> writes replace old contents.</summary>
     internal void OnTruncate(int thread, int descriptor, in FileStatus file) =>
         SendHint(HintKind.Truncating, thread, descriptor, file);
+
+    private ReadOnlySpan<byte> FindReplicated(int thread, CallerPath path, FileKind kind) =>
+        tracker is null ? path.Real : tracker.OnNameChange(thread, path, kind == FileKind.Directory);
+
+    private bool TrySendRemoval(int thread, ReadOnlySpan<byte> real, FileKind kind) =>
+        TrySendName(HintKind.Removing, thread, real)
+        && (kind != FileKind.Directory || TrySendName(HintKind.RemovingDirectory, thread, real));
+
+    private bool TrySendName(HintKind hint, int thread, ReadOnlySpan<byte> real)
+    {
+        if (
+            real.Length > CallerPath.LengthMax
+            || !roots.TryGetTreePath(real, _treePath, out int length)
+            || roots.IsRoot(real)
+            || !_caller.TryRead(thread)
+        )
+        {
+            return false;
+        }
+
+        node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length), isCounted: false);
+        return true;
+    }
 
     private void SendHint(HintKind hint, int thread, int descriptor, in FileStatus file)
     {
@@ -91,7 +132,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, bool report
 
     private void SendHint(HintKind hint, int thread, CallerPath path)
     {
-        bool isNeeded = reportsOpens || hint is HintKind.Synced or HintKind.Removing;
+        bool isNeeded = tracker is null || hint == HintKind.Synced;
         if (isNeeded && roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
         {
             bool reopens = hint is HintKind.Opened or HintKind.OpenedToAppend && path.Status.Kind == FileKind.Regular;

@@ -185,12 +185,7 @@ internal sealed class PathCalls(
             && TryRelease(call, _target)
         )
         {
-            files.OnRemove(call.Process, _path);
-            if ((flags & Exchange) != 0)
-            {
-                files.OnRemove(call.Process, _target);
-            }
-
+            files.OnRename(call.Process, _path, _target, isExchange: (flags & Exchange) != 0);
             files.OnWrite(_target);
             tracker?.OnRename(_path, _target);
             listener.Continue(call.Id);

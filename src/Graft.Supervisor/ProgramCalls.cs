@@ -41,7 +41,7 @@ internal sealed class ProgramCalls
         _tracker = tracker;
         _databases = databases;
         _refusals = refusals;
-        _files = new OrdinaryFiles(roots, node, reportsOpens: tracker is null);
+        _files = new OrdinaryFiles(roots, node, tracker);
         _paths = new PathCalls(listener, held, databases, roots, _files, refusals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }

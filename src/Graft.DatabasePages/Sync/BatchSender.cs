@@ -246,6 +246,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
             {
                 IsRunOver = outcome.Outcome == PageOutcome.RunIsOver,
                 IsPartial = outcome.Index != 0,
+                IsUnknown = outcome.IsUnknown,
             };
         }
 
@@ -271,6 +272,9 @@ internal sealed class BatchRefusedException(TreePath path, string reason) : Exce
     internal string Remedy { get; init; } = "Free disk space on the nodes, delete the file, or skip it with --exclude.";
 
     internal bool IsRunOver { get; init; }
+
+    /// <inheritdoc cref="BatchOutcome.IsUnknown"/>
+    internal bool IsUnknown { get; init; }
 
     /// <summary>Whether the batch is in the log, so that its earlier operations were applied.</summary>
     internal bool IsPartial { get; init; }

@@ -51,8 +51,19 @@ internal sealed partial class ChangeTracker
                     // Writes through a memory mapping have no event.
                     Mark(path, new DirtyPath { WrittenAt = Next });
                     break;
-                case FileHint.Removing:
-                    Removals.Announce(path);
+                case FileHint.Removing or FileHint.RemovingDirectory:
+                    Removals.Announce(path, hint);
+                    if (Removals.HasRenames())
+                    {
+                        // A pass replays only the hints that precede it, so a late hint needs another pass.
+                        Mark(path.Root);
+                    }
+
+                    break;
+                case FileHint.RenamingTo
+                or FileHint.Exchanging when Removals.AnnounceTarget(path, hint == FileHint.Exchanging) is { } source:
+                    MarkName(source);
+                    MarkName(path);
                     break;
             }
         }
@@ -155,7 +166,7 @@ internal sealed partial class ChangeTracker
             && _unpaired.Remove(change.Cookie, out (TreePath Path, DirtyPath Changes) source)
         )
         {
-            Removals.OnRenamed(source.Path);
+            Removals.OnRenamed(source.Path, _watches.PathOf(change));
             moved = source.Changes;
         }
 
@@ -174,11 +185,6 @@ internal sealed partial class ChangeTracker
             return;
         }
 
-        if (change.IsDirectory)
-        {
-            Removals.Renames.Add(path, change.Kind, change.Cookie);
-        }
-
         switch (change.Kind)
         {
             case FileEventKind.Created or FileEventKind.MovedTo:
@@ -189,6 +195,7 @@ internal sealed partial class ChangeTracker
                 // After an unpublished rename, the tree's entry at this path may be the only copy of another file.
                 Removals.OnDeleted(
                     path,
+                    change.IsDirectory,
                     !change.IsDirectory
                         && _dirty.GetValueOrDefault(path).NamedAt <= PublishedAt
                         && !NeedsScan(path, PublishedAt)
@@ -216,7 +223,7 @@ internal sealed partial class ChangeTracker
             path,
             NeedsScan(path, PublishedAt) ? new DirtyPath { ReplacedAt = Next } : _dirty.GetValueOrDefault(path)
         );
-        Removals.OnMovedFrom(path);
+        Removals.OnMovedFrom(path, change.IsDirectory);
         MarkName(path, new DirtyPath { ScanAt = change.IsDirectory ? Next : 0 });
         if (change.IsDirectory)
         {

@@ -153,8 +153,8 @@ internal sealed partial class ChangeTracker : IDisposable
         {
             long nowNs = _context.NowNs;
             Drain();
-            Removals.BeginPass();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
+            Removals.BeginPass(MayLackEvents);
             MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
             HashSet<int> linked = _linked;
@@ -184,9 +184,9 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
+            Removals.ConfirmCalls(MayLackEvents);
             PublishedAt = _taken.Sequence;
             _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
-            Removals.Renames.Confirm();
             foreach (TreePath path in _dirty.Keys)
             {
                 Removals.Confirm(path);
@@ -320,6 +320,8 @@ internal sealed partial class ChangeTracker : IDisposable
             return [.. _dirty.Keys.Take(countMax)];
         }
     }
+
+    private bool MayLackEvents(TreePath directory) => NeedsScan(directory, PublishedAt);
 
     // Returns whether a scan of the path or of a directory above it was requested after a sequence number.
     private bool NeedsScan(TreePath path, long sequence)

@@ -1,129 +1,122 @@
 namespace Graft.DatabasePages;
 
-/// <summary>Traces directories through their unpublished renames. Thread-safe.</summary>
+/// <summary>
+/// Traces the tree's entries through the application's unpublished renames of directories. Not thread-safe.
+/// </summary>
 /// <remarks>
-/// The trash must follow a rename even if the draft has no move for it. Inode numbers alone don't prove a rename,
-/// because they are reused.
+/// This class replays the supervisor's hints, which are never lost. Events can be, and a renamed directory has no watch
+/// at first. All queries take the path that an entry had at the last publication.
 /// </remarks>
 internal sealed class DirectoryRenames
 {
-    // Tracing takes quadratic time.
-    private const int StepsMax = 4096;
+    private readonly Entry _top = new(default(TreePath));
+    private readonly Dictionary<TreePath, Entry> _byOrigin = [];
 
-    private readonly Lock _gate = new();
-    private readonly List<Step> _steps = [];
+    /// <summary>The paths that the hints have named, directly or through a renamed directory.</summary>
+    internal IEnumerable<TreePath> Paths => _byOrigin.Keys;
 
-    // The number of steps that preceded the current pass.
-    private int _captured;
-
-    /// <summary>Records an event of a directory.</summary>
-    internal void Add(TreePath path, FileEventKind kind, uint cookie)
+    /// <summary>Replays a call that takes the entry at a current path away from there.</summary>
+    internal void Replay(AnnouncedCall call)
     {
-        lock (_gate)
+        Entry entry = Resolve(call.Path);
+        if (call is { Target: null, IsDirectory: false })
         {
-            if (kind == FileEventKind.MovedTo && _steps.FindLastIndex(each => each.Cookie == cookie) is >= 0 and var i)
-            {
-                _steps[i] = _steps[i] with { To = path };
-            }
-            else if ((kind, _steps.Count) is (FileEventKind.MovedFrom, < StepsMax))
-            {
-                _steps.Add(new Step(path, To: null, cookie));
-            }
-            else if ((kind, _steps.Count) is (FileEventKind.Deleted, > 0 and < StepsMax))
-            {
-                _steps.Add(new Step(path, To: null, Cookie: null));
-            }
+            // The file may have taken the name of a wiped directory.
+            entry.IsFileRemoved = true;
+            return;
+        }
+
+        if (call.Target is not { } target)
+        {
+            entry.IsRemoved = true;
+            new Entry(null).PutAt(entry.Parent!, entry.Name);
+            return;
+        }
+
+        entry.IsTraced = true;
+        if (!target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
+        {
+            // A replaced directory is empty, but what a wipe has deleted from it still belongs at its path.
+            Entry other = Resolve(target);
+            (Entry parent, TreePath name) = (other.Parent!, other.Name);
+            (call.IsExchange ? other : new Entry(null)).PutAt(entry.Parent!, entry.Name);
+            entry.PutAt(parent, name);
+            other.IsTraced = true;
         }
     }
 
-    internal void BeginPass()
+    /// <summary>Returns the current path of a directory that was a rename's source or target, or else null.</summary>
+    internal TreePath? Locate(TreePath path) =>
+        _byOrigin.GetValueOrDefault(path) is { IsTraced: true } entry ? entry.Path : null;
+
+    /// <summary>Returns whether the application has removed an entry, or null if no rename affects it.</summary>
+    internal bool? IsRemoved(TreePath path, bool isDirectory)
     {
-        lock (_gate)
+        bool isRemoved = !isDirectory && _byOrigin.GetValueOrDefault(path) is { IsFileRemoved: true };
+        Entry? entry = null;
+        while (_byOrigin.Count > 0 && !path.IsEmpty && !_byOrigin.TryGetValue(path, out entry))
         {
-            _captured = _steps.Count;
+            path = path.Parent;
         }
+
+        bool isTraced = false;
+        for (; entry is not null; entry = entry.Parent)
+        {
+            (isTraced, isRemoved) = (isTraced || entry.IsTraced, isRemoved || entry.IsRemoved);
+        }
+
+        return isTraced ? isRemoved : null;
     }
 
-    /// <summary>Forgets the events that preceded the current pass, which is published.</summary>
-    internal void Confirm()
+    private Entry Resolve(TreePath path)
     {
-        lock (_gate)
+        if (path.IsEmpty)
         {
-            _steps.RemoveRange(0, _captured);
-            _captured = 0;
+            return _top;
         }
+
+        (Entry parent, TreePath name) = (Resolve(path.Parent), new TreePath(path.Name));
+        if (!parent.Children.TryGetValue(name, out Entry? entry))
+        {
+            entry = new Entry(parent.Origin?.Child(name.Bytes.Span));
+            entry.PutAt(parent, name);
+            if (entry.Origin is { } origin)
+            {
+                _byOrigin.Add(origin, entry);
+            }
+        }
+
+        return entry;
     }
 
-    /// <summary>Lists each renamed directory with its successive paths, unless the application removed it.</summary>
-    internal IEnumerable<(TreePath From, List<TreePath> Names)> List(
-        TreeDraft draft,
-        EntryInodes inodes,
-        RemovalLedger removals
-    )
+    // An entry without an origin was created after the last publication.
+    private sealed class Entry(TreePath? origin)
     {
-        Step[] steps;
-        lock (_gate)
-        {
-            steps = [.. _steps.Take(_captured)];
-        }
+        internal TreePath? Origin => origin;
 
-        ILookup<TreePath?, DraftNode> byInode = draft
-            .Top.Walk()
-            .Where(static node => node.Status.Kind == LocalKind.Directory)
-            .ToLookup(node => inodes.Find(node.Status.Inode));
-        foreach (TreePath from in steps.Where(static s => s.Cookie is not null).Select(static s => s.From).Distinct())
-        {
-            List<TreePath> names = [];
-            if (Trace(steps, from, byInode[from].FirstOrDefault(), removals, names) is { } to && to != from)
-            {
-                yield return (from, [.. names, to]);
-            }
-        }
+        internal Dictionary<TreePath, Entry> Children { get; } = [];
+
+        internal Entry? Parent { get; private set; }
+
+        internal TreePath Name { get; private set; }
+
+        internal bool IsTraced { get; set; }
+
+        internal bool IsRemoved { get; set; }
+
+        internal bool IsFileRemoved { get; set; }
+
+        internal TreePath Path => Parent?.Path.Child(Name.Bytes.Span) ?? default;
+
+        internal void PutAt(Entry parent, TreePath name) =>
+            (Parent, Name, parent.Children[name]) = (parent, name, this);
     }
-
-    private static TreePath? Trace(
-        Step[] steps,
-        TreePath path,
-        DraftNode? sameInode,
-        RemovalLedger removals,
-        List<TreePath> names
-    )
-    {
-        for (int i = 0; i < steps.Length; i++)
-        {
-            (TreePath from, TreePath? to, uint? cookie) = steps[i];
-
-            // RENAME_EXCHANGE has the same events as a rename that is undone.
-            if (i + 1 < steps.Length && steps[i + 1].From == to && steps[i + 1].To == from)
-            {
-                i++;
-                if (sameInode?.Path != path && (path == from || path == to))
-                {
-                    path = path == from ? steps[i].From : from;
-                }
-            }
-            else if (path == to)
-            {
-                return null;
-            }
-            else if (path.IsAtOrBelow(from) && to is { } target)
-            {
-                path = path == from ? target : target.Child(path.Bytes.Span[(from.Bytes.Length + 1)..]);
-                names.Add(path);
-            }
-            else if (path.IsAtOrBelow(from))
-            {
-                // A new directory has no watch at first, so a move into it looks like a move out of the roots.
-                return cookie is not null && sameInode?.Parent is { } parent && parent.Origin != parent.Path
-                        ? sameInode.Path
-                    : removals.IsOutside(from) == true ? path
-                    : null;
-            }
-        }
-
-        return sameInode?.Path == path ? path : null;
-    }
-
-    // A deletion has no cookie.
-    private readonly record struct Step(TreePath From, TreePath? To, uint? Cookie);
 }
+
+/// <summary>A deletion or rename by the application. Only a directory that stays replicated has a target.</summary>
+internal readonly record struct AnnouncedCall(
+    TreePath Path,
+    TreePath? Target = null,
+    bool IsExchange = false,
+    bool IsDirectory = false
+);

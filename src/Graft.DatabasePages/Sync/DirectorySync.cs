@@ -40,7 +40,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         _context = context;
         _tracker = new ChangeTracker(_context);
         _round = new SyncRound(_context, _tracker, run);
-        Trash = new Trash(_context, _tracker.Removals, run);
+        Trash = new Trash(_context, _tracker, run);
         _lastSweep = _lastRound = context.Time.GetTimestamp();
     }
 
@@ -247,8 +247,13 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             _tracker.Refresh();
             bool isFinal = !Trash.IsUndecided;
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
+            if (mayFlush && failure is null && isFinal && !IsWiped())
+            {
+                await Trash.PurgeAsync();
+                failure = Trash.HasReleased ? await FlushAsync(cancellation) : null;
+            }
+
             _isComplete = mayFlush && failure is null;
-            await (_isComplete && isFinal && !IsWiped() ? Trash.PurgeAsync() : default);
             return failure;
         }
         finally

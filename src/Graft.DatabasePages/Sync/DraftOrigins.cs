@@ -38,7 +38,7 @@ internal sealed class DraftOrigins(
             staged is { Node: null }
             && (
                 staged.Origin is not { } used
-                || (draft.FindByOrigin(used) is null && (used == inherited || CanMove(used)))
+                || (draft.FindByOrigin(used) is null && (used == inherited || CanMove(used, path, isDirectory: false)))
             );
         TreePath? origin = isReused ? staged!.Origin : Choose();
         if (origin is { } taken && (taken != inherited || draft.FindByOrigin(taken) is not null))
@@ -58,6 +58,12 @@ internal sealed class DraftOrigins(
         {
             TreeEntry? entry =
                 inherited is { } same && draft.FindByOrigin(same) is null ? FindLike(same, status) : null;
+            if (entry is not null && IsRenamedAway(inherited!.Value, path, status))
+            {
+                draft.Moved.Add(inherited.Value);
+                entry = null;
+            }
+
             if (entry is { } found && inodes.Matches(found, status.Inode))
             {
                 return inherited;
@@ -66,7 +72,7 @@ internal sealed class DraftOrigins(
             return !path.IsRoot
                 && inodes.Find(status.Inode) is { } source
                 && FindLike(source, status) is not null
-                && CanMove(source)
+                && CanMove(source, path, status.Kind == LocalKind.Directory)
                 && HasLeft(draft.Locate(source))
                 && (status.Kind != LocalKind.Directory || IsWorthMoving(source, path))
                     ? source
@@ -77,6 +83,16 @@ internal sealed class DraftOrigins(
         // A file with several hard links is in both places.
         bool HasLeft(TreePath place) => place == path || context.Local.Stat(place).Inode != status.Inode;
     }
+
+    /// <summary>Returns whether the application has renamed a directory of the tree to a different path.</summary>
+    /// <remarks>The directory at this path must not overwrite its files, which the trash may need.</remarks>
+    internal bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status) =>
+        AllowsMoves
+        && status.Kind == LocalKind.Directory
+        && (tracker.Removals.Renames.Locate(origin) ?? path) != path
+        && tracker.Removals.Renames.IsRemoved(origin, isDirectory: true) == false
+        && (tracker.Removals.WasMoved(origin) || inodes.Find(status.Inode) != origin)
+        && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
 
     private TreeEntry? FindLike(TreePath path, in LocalStatus status) =>
         context.Tree.TryFind(path, out TreeEntry entry)
@@ -89,13 +105,22 @@ internal sealed class DraftOrigins(
             : null;
 
     // The trash needs the entry of an outside deletion, even if a new file has got its inode number.
-    private bool CanMove(TreePath source)
+    private bool CanMove(TreePath source, TreePath path, bool isDirectory)
     {
         tracker.Refresh();
         return AllowsMoves
             && !source.IsRoot
             && !tracker.IsIgnored(source, isDirectory: false)
-            && tracker.Removals.IsOutside(source) == false;
+            && (
+                tracker.Removals.Renames.IsRemoved(source, isDirectory) is { } isRemoved
+                    ? isRemoved || Trace(source) == path
+                    : tracker.Removals.IsOutside(source, isDirectory) == false
+            );
+
+        TreePath Trace(TreePath entry) =>
+            entry.IsEmpty
+                ? entry
+                : tracker.Removals.Renames.Locate(entry) ?? Trace(entry.Parent).Child(entry.Name.Span);
     }
 
     // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.

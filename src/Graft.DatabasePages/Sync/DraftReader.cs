@@ -257,7 +257,11 @@ internal sealed class DraftReader
     private void ReadDirectory(DraftNode parent, TreePath path, LocalStatus status, TreeEntry old, bool isScanned)
     {
         DraftNode? node = parent.Find(path);
-        if (node is null || (node.Status.Kind, node.Status.Inode) != (LocalKind.Directory, status.Inode))
+        if (
+            node is null
+            || (node.Status.Kind, node.Status.Inode) != (LocalKind.Directory, status.Inode)
+            || (node.Origin is { } origin && Origins.IsRenamedAway(origin, path, status))
+        )
         {
             Draft.Remove(node);
             node = Origins.Add(Draft, parent, path, status, staged: null);

@@ -32,6 +32,15 @@ internal enum FileHint : byte
     /// </summary>
     Linked = 8,
 
+    /// <summary>The directory of the preceding <see cref="Removing"/> gets this path.</summary>
+    RenamingTo = 9,
+
+    /// <summary>The entries of the two preceding <see cref="Removing"/> hints exchange their paths.</summary>
+    Exchanging = 10,
+
+    /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
+    RemovingDirectory = 11,
+
     /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
     PromotedEmpty = 100,
 }

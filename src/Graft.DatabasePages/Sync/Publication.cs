@@ -13,8 +13,7 @@ internal sealed class Publication
     private readonly List<PlannedOperation> _removals = [];
     private readonly List<PlannedOperation> _placements = [];
     private readonly HashSet<DraftNode> _aboveMoves = [];
-    private readonly List<TreePath> _replaced = [];
-    private readonly List<(TreePath Path, TreeEntry Entry)> _trashCandidates = [];
+    private readonly List<RemovedEntry> _removed = [];
     private readonly List<TreePath> _added = [];
     private int _parked;
     private int _touchedDirectories;
@@ -25,7 +24,6 @@ internal sealed class Publication
         (_context, _draft, _trash) = (context, draft, trash);
         Nodes = [.. draft.Top.Walk().Skip(1)];
         DraftNode[] moves = [.. Nodes.Where(static node => node.IsMoved)];
-        trash?.Follow(moves);
         foreach (DraftNode moved in moves)
         {
             for (DraftNode? above = moved.Parent; above is not null && _aboveMoves.Add(above); )
@@ -35,25 +33,37 @@ internal sealed class Publication
         }
 
         Array.ForEach(Nodes, Plan);
-        _removals.AddRange(trash?.PlanRemovals(_trashCandidates) ?? []);
+        trash?.Plan(_removed, moves);
+        List<PlannedOperation> deletions = trash?.Deletions
+            ??
+            [
+                .. from each in _removed
+                where !each.IsOverwritten
+                select new PlannedOperation(each.Path, batch => batch.TryAddDelete(each.Path)),
+            ];
+        _removals.AddRange([.. trash?.Moves ?? [], .. deletions]);
 
         // An entry must leave a directory before that directory is moved or deleted.
         Structure =
         [
-            .. trash?.Preparations ?? [],
+            .. trash?.Layout.Operations ?? [],
             .. _removals.OrderByDescending(static each => each.Path.Bytes.Length),
             .. _placements,
         ];
 
         // The tree applies a batch up to the first operation that it refuses, so the limit is checked in advance.
-        _added.InsertRange(0, trash?.Directories ?? []);
+        _added.InsertRange(0, trash?.Layout.Directories ?? []);
         long excess = context.Tree.EntryCount + (long)_added.Count - context.Limits.EntriesMax;
         bool overflowsFirst =
-            trash is { Directories.Count: > 0 and var count }
+            trash is { Layout.Directories.Count: > 0 and var count }
             && context.Tree.EntryCount + count > context.Limits.EntriesMax;
         if (
             overflowsFirst
-            || (_added.Count > 0 && excess > 0 && excess > _replaced.Sum(CountDeleted) - (trash?.MovedEntries ?? 0))
+            || (
+                _added.Count > 0
+                && excess > 0
+                && excess > _removed.Sum(each => CountDeleted(each.Path)) - (trash?.KeptEntries ?? 0)
+            )
         )
         {
             throw new BatchRefusedException(_added[^1], context.Limits.DescribeTooMany(_added[^1]));
@@ -119,7 +129,7 @@ internal sealed class Publication
         }
     }
 
-    // Deletes the entry that is in a node's place, or returns that entry if the node's own operation replaces it.
+    // Removes the entry that is in a node's place, or returns that entry if one file or link replaces another.
     private TreePath? PlanRemoval(DraftNode node)
     {
         if (
@@ -131,25 +141,17 @@ internal sealed class Publication
             return null;
         }
 
-        if (
-            node.Origin is null
-            && (node.Status.Kind, entry.Kind)
-                is not ((LocalKind.Missing, _) or (LocalKind.Directory, TreeEntryKind.Directory))
-        )
+        (bool isDirectory, bool wasDirectory) = (
+            node.Status.Kind == LocalKind.Directory,
+            entry.Kind == TreeEntryKind.Directory
+        );
+        bool isNew = node is { Origin: null, Status.Kind: not LocalKind.Missing };
+        if (isNew && !isDirectory && !wasDirectory)
         {
             return path;
         }
 
-        _replaced.Add(path);
-        if (_trash is not null && (node.Status.Kind == LocalKind.Missing || _trash.IsCopied(path)))
-        {
-            _trashCandidates.Add((path, entry));
-        }
-        else
-        {
-            _removals.Add(new(path, batch => batch.TryAddDelete(path)));
-        }
-
+        _removed.Add(new RemovedEntry(path, entry, node, IsOverwritten: isNew && isDirectory != wasDirectory));
         return null;
     }
 

@@ -11,7 +11,14 @@ internal sealed class RemovalLedger(TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TreePath, Removal> _removals = [];
+    private readonly List<AnnouncedCall> _calls = [];
     private long _pass;
+
+    // The number of calls that preceded the current pass.
+    private int _captured;
+
+    // The number of calls up to the last rename of a directory.
+    private int _lastRename;
 
     private enum Kind : byte
     {
@@ -22,7 +29,8 @@ internal sealed class RemovalLedger(TimeProvider time)
         Renamed,
     }
 
-    internal DirectoryRenames Renames { get; } = new();
+    /// <summary>The renames that preceded the current pass. Only the thread of the rounds may use this.</summary>
+    internal DirectoryRenames Renames { get; private set; } = new();
 
     /// <summary>Whether the unpublished outside deletions may be the beginning of a wipe.</summary>
     internal bool HasRecent
@@ -37,31 +45,108 @@ internal sealed class RemovalLedger(TimeProvider time)
     }
 
     /// <summary>Records the application's hint, which can precede or follow the event.</summary>
-    internal void Announce(TreePath path) => Add(path, hints: 1, kind: null);
+    internal void Announce(TreePath path, FileHint hint)
+    {
+        lock (_gate)
+        {
+            if (hint == FileHint.RemovingDirectory)
+            {
+                MarkDirectory(path);
+                return;
+            }
+
+            Add(path, hints: 1, kind: null, isDirectory: null);
+            if (_calls.Count < PathsMax)
+            {
+                _calls.Add(new AnnouncedCall(path));
+            }
+        }
+    }
+
+    /// <summary>Turns the last announced removal, or the last two for an exchange, into a rename.</summary>
+    /// <returns>The rename's source.</returns>
+    internal TreePath? AnnounceTarget(TreePath target, bool isExchange)
+    {
+        lock (_gate)
+        {
+            int first = _calls.Count - (isExchange ? 2 : 1);
+            if (first < 0 || _calls.Count == PathsMax)
+            {
+                return null;
+            }
+
+            // An exchange's second hint becomes a rename without an effect.
+            _calls[^1] = _calls[^1] with { Target = target };
+            _calls[first] = new AnnouncedCall(_calls[first].Path, target, isExchange);
+            _lastRename = _calls.Count;
+            return _calls[first].Path;
+        }
+    }
 
     /// <param name="path">The path.</param>
+    /// <param name="isDirectory">Whether the entry was a directory.</param>
     /// <param name="isIndependent">Whether the deletion is unrelated to any other unpublished change.</param>
-    internal void OnDeleted(TreePath path, bool isIndependent) =>
-        Add(path, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted);
+    internal void OnDeleted(TreePath path, bool isDirectory, bool isIndependent) =>
+        Add(path, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted, isDirectory);
 
-    internal void OnMovedFrom(TreePath path) => Add(path, hints: -1, Kind.MovedOut);
+    internal void OnMovedFrom(TreePath path, bool isDirectory) => Add(path, hints: -1, Kind.MovedOut, isDirectory);
 
     /// <summary>Records that the last move from a path has ended inside the roots.</summary>
-    internal void OnRenamed(TreePath path) => Add(path, hints: 0, Kind.Renamed);
+    internal void OnRenamed(TreePath path, TreePath? target)
+    {
+        lock (_gate)
+        {
+            if (_removals.TryGetValue(path, out Removal removal))
+            {
+                _removals[path] = removal with { Last = Kind.Renamed, Pass = _pass, Target = target };
+            }
+        }
+    }
+
+    /// <summary>Returns whether an unpublished event shows a move from a path.</summary>
+    internal bool WasMoved(TreePath path)
+    {
+        lock (_gate)
+        {
+            return _removals.GetValueOrDefault(path).WasMoved;
+        }
+    }
+
+    /// <summary>Returns the new path of each directory that an outside process renamed before this pass.</summary>
+    internal Dictionary<TreePath, TreePath> ListOutsideRenames()
+    {
+        lock (_gate)
+        {
+            return _removals
+                .Where(each =>
+                    each.Value is { IsDirectory: true, Hints: < 0, Target: not null } && each.Value.Pass < _pass
+                )
+                .ToDictionary(static each => each.Key, static each => each.Value.Target!.Value);
+        }
+    }
 
     /// <summary>Returns whether an outside process has removed an entry, or null if there is no record.</summary>
     /// <param name="entry">The entry's path.</param>
+    /// <param name="isDirectory">Whether the entry is a directory, whose loss no removal of a file explains.</param>
     /// <param name="hasArrived">Recognizes a directory that exists elsewhere, so its move explains no loss.</param>
-    internal bool? IsOutside(TreePath entry, Func<TreePath, bool>? hasArrived = null)
+    internal bool? IsOutside(TreePath entry, bool isDirectory, Func<TreePath, bool>? hasArrived = null)
     {
         lock (_gate)
         {
             // A directory takes its contents along when it moves, but must be empty to be deleted.
             for (TreePath path = entry; !path.IsEmpty && hasArrived?.Invoke(path) != true; path = path.Parent)
             {
-                if (_removals.TryGetValue(path, out Removal removal) && (path == entry || removal.MayHaveMoved))
+                if (
+                    _removals.TryGetValue(path, out Removal removal)
+                    && (path == entry ? removal.WasDirectory || !isDirectory : removal.MayHaveMoved)
+                )
                 {
-                    return removal.IsOutside;
+                    // A renamed file may have been deleted under its new name.
+                    return removal.IsOutside
+                        || (
+                            removal is { IsDirectory: false, Target: { } target }
+                            && _removals.GetValueOrDefault(target) is { IsOutside: true, ExistsAgain: false }
+                        );
                 }
             }
 
@@ -69,16 +154,20 @@ internal sealed class RemovalLedger(TimeProvider time)
         }
     }
 
-    /// <summary>Lists the other removals, each with whether its event preceded the current pass.</summary>
-    internal (TreePath Path, bool IsCaptured)[] ListDeliberate()
+    /// <summary>Lists the application's removals.</summary>
+    /// <remarks>
+    /// Even a failed call proves that a file's name was in use again. A directory may have existed all along, so it
+    /// needs an event that preceded the current pass.
+    /// </remarks>
+    internal (TreePath Path, bool IsDirectory)[] ListDeliberate()
     {
         lock (_gate)
         {
             return
             [
                 .. _removals
-                    .Where(static each => !each.Value.IsOutside)
-                    .Select(each => (each.Key, each.Value.Last != Kind.Announced && each.Value.Pass < _pass)),
+                    .Where(each => each.Value.Hints >= 0 && (!each.Value.IsDirectory || each.Value.Pass < _pass))
+                    .Select(static each => (each.Key, each.Value.IsDirectory)),
             ];
         }
     }
@@ -103,19 +192,57 @@ internal sealed class RemovalLedger(TimeProvider time)
     {
         lock (_gate)
         {
-            if (_removals.TryGetValue(path, out Removal removal) && removal.Last == Kind.DeletedIndependently)
+            if (_removals.TryGetValue(path, out Removal removal))
             {
-                _removals[path] = removal with { Last = Kind.Deleted };
+                Kind last = removal.Last == Kind.DeletedIndependently ? Kind.Deleted : removal.Last;
+                _removals[path] = removal with { Last = last, ExistsAgain = true };
             }
         }
     }
 
-    internal void BeginPass()
+    /// <param name="mayLackEvents">Returns whether events in a directory may have been missed.</param>
+    internal void BeginPass(Func<TreePath, bool> mayLackEvents)
     {
-        Renames.BeginPass();
         lock (_gate)
         {
-            _pass++;
+            (_pass, _captured, Renames) = (_pass + 1, _calls.Count, new DirectoryRenames());
+            foreach (AnnouncedCall call in _lastRename > 0 ? _calls : [])
+            {
+                bool hasFailed = call.Target is not null && !WasMoved(call.Path) && !mayLackEvents(call.Path.Parent);
+                Renames.Replay(hasFailed ? call with { Target = call.Path } : call);
+            }
+        }
+    }
+
+    /// <summary>Returns whether the application has announced an unpublished rename of a directory.</summary>
+    internal bool HasRenames()
+    {
+        lock (_gate)
+        {
+            return _lastRename > 0;
+        }
+    }
+
+    /// <summary>Forgets the calls that preceded the current pass, which is published.</summary>
+    /// <param name="mayLackEvents">Returns whether events in a directory may have been missed.</param>
+    internal void ConfirmCalls(Func<TreePath, bool> mayLackEvents)
+    {
+        lock (_gate)
+        {
+            // A hint whose event was missed, or whose rename failed, must not be matched with a later deletion.
+            IEnumerable<TreePath> unmatched = _calls
+                .Take(_captured)
+                .Where(call => call.Target is not null || mayLackEvents(call.Path.Parent))
+                .Select(static call => call.Path)
+                .Except(_calls.Skip(_captured).Select(static call => call.Path));
+            foreach (TreePath path in unmatched.Where(path => _removals.GetValueOrDefault(path).Hints > 0))
+            {
+                _removals.Remove(path);
+            }
+
+            _calls.RemoveRange(0, _captured);
+            _calls.TrimExcess();
+            (_captured, _lastRename) = (0, Math.Max(0, _lastRename - _captured));
         }
     }
 
@@ -129,7 +256,10 @@ internal sealed class RemovalLedger(TimeProvider time)
                 _removals.Remove(path);
                 if (removal.Hints > 0)
                 {
-                    _removals[path] = removal with { Last = Kind.Announced, WasMoved = false };
+                    _removals[path] = new Removal(1, Kind.Announced, removal.Timestamp, removal.Pass, WasMoved: false)
+                    {
+                        WasDirectory = removal.WasDirectory,
+                    };
                 }
             }
         }
@@ -165,11 +295,24 @@ internal sealed class RemovalLedger(TimeProvider time)
         }
     }
 
-    private void Add(TreePath path, int hints, Kind? kind)
+    private void MarkDirectory(TreePath path)
+    {
+        if (_removals.TryGetValue(path, out Removal removal))
+        {
+            _removals[path] = removal with { WasDirectory = true };
+        }
+
+        if (_calls is [.., var last] && last.Path == path)
+        {
+            _calls[^1] = last with { IsDirectory = true };
+        }
+    }
+
+    private void Add(TreePath path, int hints, Kind? kind, bool? isDirectory)
     {
         lock (_gate)
         {
-            if (_removals.TryGetValue(path, out Removal old) || (hints != 0 && _removals.Count < PathsMax))
+            if (_removals.TryGetValue(path, out Removal old) || _removals.Count < PathsMax)
             {
                 _removals[path] = new Removal(
                     Math.Min(old.Hints + hints, 1),
@@ -177,7 +320,13 @@ internal sealed class RemovalLedger(TimeProvider time)
                     time.GetTimestamp(),
                     kind is null ? old.Pass : _pass,
                     old.WasMoved || kind == Kind.MovedOut
-                );
+                )
+                {
+                    IsDirectory = isDirectory ?? old.IsDirectory,
+                    WasDirectory = old.WasDirectory || isDirectory == true,
+                    Target = kind is null ? old.Target : null,
+                    ExistsAgain = kind is null && old.ExistsAgain,
+                };
             }
         }
     }
@@ -188,10 +337,21 @@ internal sealed class RemovalLedger(TimeProvider time)
     {
         internal bool IsFinal { get; init; }
 
+        /// <summary>Whether the last event was about a directory.</summary>
+        internal bool IsDirectory { get; init; }
+
+        /// <summary>Whether any event or hint was about a directory.</summary>
+        internal bool WasDirectory { get; init; }
+
+        internal bool ExistsAgain { get; init; }
+
+        /// <summary>The new path, if the last event was a rename.</summary>
+        internal TreePath? Target { get; init; }
+
         internal bool IsRecent => IsOutside && !IsFinal;
 
         internal bool IsOutside => Hints < 0 && Last != Kind.Renamed;
 
-        internal bool MayHaveMoved => WasMoved || Hints > 0;
+        internal bool MayHaveMoved => WasDirectory && (WasMoved || Hints > 0);
     }
 }

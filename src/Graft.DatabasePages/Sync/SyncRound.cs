@@ -268,9 +268,7 @@ internal sealed class SyncRound
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
-        TrashPlan? trash = Trash is null
-            ? null
-            : new TrashPlan(_context.Tree, _reader.Draft, _tracker, _inodes, Trash.IsUndecided, _wasRefused);
+        TrashPlan? trash = Trash is null ? null : new TrashPlan(_context, _reader.Draft, _tracker, Trash, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
@@ -284,6 +282,15 @@ internal sealed class SyncRound
             return false;
         }
 
+        List<PlannedOperation> remaining = publication.Structure;
+        if (!fits && trash is { MustMoveFirst: true })
+        {
+            // An outside process has deleted these entries, and a failover restores them.
+            await _sender.FlushAsync();
+            await _sender.ApplyAsync([.. trash.Layout.Operations, .. trash.Moves]);
+            remaining = trash.Deletions;
+        }
+
         await _sender.PublishAsync(
             fits ? publication.Structure : [],
             publication.Contents,
@@ -291,12 +298,8 @@ internal sealed class SyncRound
             _files.EndDraft(),
             fits ? commit : null
         );
-        await (fits ? default : _sender.ApplyAsync(publication.Structure));
-        if (trash is { IsEmpty: false })
-        {
-            Trash!.OnAdded();
-        }
-
+        await (fits ? default : _sender.ApplyAsync(remaining));
+        Trash?.OnPublished(trash!);
         Array.ForEach(publication.Nodes, Record);
         (_reader.Draft, _deletions) = (new TreeDraft(), null);
         return true;

@@ -5,10 +5,10 @@ namespace Graft.DatabasePages;
 /// <i>wipe</i>, such as an <c>rm -rf</c> of a root (docs/internals/directories.md).
 /// </summary>
 /// <remarks>
-/// Entries have their former paths below that root. Only the run that added them can tell that there was no wipe, so
-/// the next run restores any that remain. Only the properties are thread-safe.
+/// Entries have their former paths below that root. Only the run that added them can rule out a wipe, so the next
+/// run restores any that remain. Only the properties are thread-safe.
 /// </remarks>
-internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun run)
+internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun run)
 {
     /// <summary>Deletions become final after this time without another one.</summary>
     internal static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(10);
@@ -18,51 +18,77 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
 
     private static readonly PlannedOperation Purge = new(default, static batch => batch.TryAddDelete(TreePath.Trash));
 
+    // The missing paths that are still in their roots, before and after their deletions have become final.
+    private readonly HashSet<TreePath> _delayed = [];
+    private readonly HashSet<TreePath> _released = [];
     private volatile Period? _period;
+
+    /// <summary>Whether delayed deletions have become final, and need a publication.</summary>
+    internal bool HasReleased => _released.Count > 0;
 
     internal bool Exists => context.Tree.TryFind(TreePath.Trash, out _);
 
     /// <summary>Whether some outside deletions aren't final yet.</summary>
-    internal bool IsUndecided => removals.HasRecent || (_period is not null && !IsPurgeDue);
+    internal bool IsUndecided => tracker.Removals.HasRecent || (_period is not null && !IsPurgeDue);
 
     internal bool IsPurgeDue =>
         _period is { } period
         && (
             context.Time.GetElapsedTime(period.First) >= RetentionMax
-            || (context.Time.GetElapsedTime(period.Last) >= QuietPeriod && !removals.HasRecent)
+            || (context.Time.GetElapsedTime(period.Last) >= QuietPeriod && !tracker.Removals.HasRecent)
         );
 
     /// <summary>Returns where the trash keeps the entry that had a path.</summary>
     internal static TreePath PathOf(TreePath path) =>
         path.IsEmpty ? TreePath.Trash : TreePath.Trash.Child(path.Bytes.Span);
 
-    /// <summary>Lists the former paths that are still unused, without the contents of the listed directories.</summary>
-    internal static TreePath[] ListRestorable(ITreeReader tree)
+    /// <summary>Returns a path for an entry whose own is taken.</summary>
+    /// <remarks>The suffix is shorter than the trash's prefix, so a restored path stays within the limit.</remarks>
+    internal static TreePath FindSpare(TreePath path, Func<TreePath, bool> isFree) =>
+        Enumerable
+            .Range(1, int.MaxValue)
+            .Select(static number => TreePath.Of(number == 1 ? ".restored" : $".restored{number:x}").Bytes)
+            .Select(suffix =>
+                path.Parent.Child([
+                    .. path.Name.Span[..Math.Min(path.Name.Length, TreePath.NameBytesMax - suffix.Length)],
+                    .. suffix.Span,
+                ])
+            )
+            .First(isFree);
+
+    /// <summary>Lists the moves that restore the trash, without the contents of the listed directories.</summary>
+    internal static (TreePath Path, TreePath Stored)[] ListRestorable(ITreeReader tree)
     {
         HashSet<TreePath> databases = [.. tree.ListDatabases()];
-        List<TreePath> paths = [];
+        HashSet<TreePath> spares = [];
+        List<(TreePath, TreePath)> moves = [];
         Visit(default);
-        return [.. paths];
+        return [.. moves];
 
         void Visit(TreePath directory)
         {
-            foreach (TreePath path in tree.List(PathOf(directory)).Select(each => directory.Child(each.Name)))
+            foreach ((byte[] name, TreeEntry entry) in tree.List(PathOf(directory)))
             {
-                // An old WAL would corrupt a database that has been written since.
-                if (
-                    !tree.TryFind(path, out TreeEntry present)
-                    && !path.IsRoot
-                    && !DatabaseCompanions.IsCompanion(path, databases.Contains)
-                )
-                {
-                    paths.Add(path);
-                }
-                else if (present.Kind == TreeEntryKind.Directory)
+                TreePath path = directory.Child(name);
+                bool isTaken = tree.TryFind(path, out TreeEntry present);
+                if (present.Kind == TreeEntryKind.Directory && entry.Kind == TreeEntryKind.Directory)
                 {
                     Visit(path);
                 }
+                else if (
+                    !path.IsRoot
+                    && (!isTaken || present.Kind == TreeEntryKind.Directory || entry.Kind == TreeEntryKind.Directory)
+                    // An old WAL would corrupt a database that has been written since.
+                    && !DatabaseCompanions.IsCompanion(path, databases.Contains)
+                )
+                {
+                    moves.Add((isTaken ? FindSpare(path, TryTake) : path, PathOf(path)));
+                }
             }
         }
+
+        bool TryTake(TreePath path) =>
+            !tree.TryFind(path, out _) && !tree.TryFind(PathOf(path), out _) && spares.Add(path);
     }
 
     /// <summary>Moves the restorable entries back, and deletes the trash.</summary>
@@ -73,17 +99,26 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
         {
             await new BatchSender(run, time).ApplyAsync(
                 ListRestorable(tree)
-                    .Select(static path => new PlannedOperation(path, batch => batch.TryAddMove(PathOf(path), path)))
+                    .Select(static each => new PlannedOperation(each.Path, batch =>
+                        batch.TryAddMove(each.Stored, each.Path)
+                    ))
                     .Append(Purge)
             );
         }
     }
 
-    /// <summary>Records that a publication has added entries.</summary>
-    internal void OnAdded()
+    /// <summary>Returns whether an entry's deletion was delayed, and is final now.</summary>
+    internal bool IsReleased(TreePath path) => _released.Contains(path);
+
+    internal void OnPublished(TrashPlan plan)
     {
-        long now = context.Time.GetTimestamp();
-        _period = new Period(_period?.First ?? now, now);
+        int known = _delayed.Count;
+        _delayed.UnionWith(plan.Delayed);
+        _released.Clear();
+        if (!plan.IsEmpty || _delayed.Count > known)
+        {
+            OnAdded();
+        }
     }
 
     /// <summary>Records that a publication was refused, possibly after it had added entries.</summary>
@@ -98,6 +133,13 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
     /// <summary>Makes the deletions final.</summary>
     internal async ValueTask PurgeAsync()
     {
+        foreach (TreePath path in _delayed)
+        {
+            _released.Add(path);
+            tracker.MarkForComparison(path);
+        }
+
+        _delayed.Clear();
         try
         {
             await (Exists ? new BatchSender(run, context.Time).ApplyAsync([Purge]) : default);
@@ -109,6 +151,12 @@ internal sealed class Trash(SyncContext context, RemovalLedger removals, PageRun
             _period = null;
             OnAdded();
         }
+    }
+
+    private void OnAdded()
+    {
+        long now = context.Time.GetTimestamp();
+        _period = new Period(_period?.First ?? now, now);
     }
 
     // The timestamps of the first and the last publication that added entries.

@@ -121,7 +121,10 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             catch (Exception exception)
                 when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
             {
-                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0);
+                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0)
+                {
+                    IsUnknown = exception is not RejectedException,
+                };
             }
 
             try

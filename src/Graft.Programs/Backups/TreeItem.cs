@@ -36,7 +36,9 @@ internal sealed record TreeItem(
     /// <remarks>Includes what the next run would restore from the trash, because a wipe may be under way.</remarks>
     internal static IEnumerable<TreeItem> List(ITreeReader tree, TreePath top)
     {
-        ILookup<TreePath, TreePath> restorable = Trash.ListRestorable(tree).ToLookup(static path => path.Parent);
+        ILookup<TreePath, (TreePath Path, TreePath Stored)> restorable = Trash
+            .ListRestorable(tree)
+            .ToLookup(static each => each.Path.Parent);
         var pending = new Stack<(TreePath Path, TreePath Stored)>([(top, top)]);
         while (pending.TryPop(out (TreePath Path, TreePath Stored) next))
         {
@@ -53,9 +55,9 @@ internal sealed record TreeItem(
                 );
             }
 
-            foreach (TreePath path in restorable[next.Path])
+            foreach ((TreePath Path, TreePath Stored) each in restorable[next.Path])
             {
-                pending.Push((path, Trash.PathOf(path)));
+                pending.Push(each);
             }
 
             foreach ((byte[] name, _) in tree.List(next.Stored).Reverse())

@@ -44,19 +44,15 @@ internal sealed class RestorationReport(string home, TimeProvider time, Action<s
     /// <exception cref="IOException">Some entries may still be in the trash.</exception>
     internal async Task RestoreAsync(SyncContext context, PageRun run, bool isWiped)
     {
-        TreePath[] paths = Trash.ListRestorable(context.Tree);
+        TreePath[] paths = [.. Trash.ListRestorable(context.Tree).Select(static each => each.Path)];
         string cause =
             !isWiped ? "The application stopped or failed over before the deletions were final."
             : context.Roots.Any(context.Local.IsReplaced) ? "A replicated directory was deleted or replaced."
             : "A database was deleted or replaced.";
+        string interrupted = $"{cause} The restoration was interrupted, and may be incomplete.";
         if (paths.Length > 0)
         {
-            Update(() =>
-                File.WriteAllLines(
-                    _pending,
-                    Format($"{cause} The restoration was interrupted, and may be incomplete.", paths)
-                )
-            );
+            Update(() => File.WriteAllLines(_pending, Format(interrupted, paths)));
         }
 
         try
@@ -66,7 +62,12 @@ internal sealed class RestorationReport(string home, TimeProvider time, Action<s
         }
         catch (BatchRefusedException refused)
         {
-            Finish(cause, [.. paths.Where(path => context.Tree.TryFind(path, out _))], reportsEmpty: false);
+            // If the next leader commits the batch, it finds no trash, and has nothing to report.
+            Finish(
+                refused.IsUnknown ? interrupted : cause,
+                [.. paths.Where(path => refused.IsUnknown || context.Tree.TryFind(path, out _))],
+                reportsEmpty: false
+            );
             throw new IOException(
                 $"Could not restore the files that were deleted from outside. {refused.Message.TrimEnd('.')}. The "
                     + "cluster keeps them, and Graft tries again before it starts the application.",

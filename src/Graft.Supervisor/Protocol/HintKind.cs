@@ -26,4 +26,13 @@ internal enum HintKind : ushort
     /// of the inode number. The path is empty if it isn't replicated.
     /// </summary>
     Linked = 8,
+
+    /// <summary>The directory of the preceding <see cref="Removing"/> gets this path.</summary>
+    RenamingTo = 9,
+
+    /// <summary>The entries of the two preceding <see cref="Removing"/> hints exchange their paths.</summary>
+    Exchanging = 10,
+
+    /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
+    RemovingDirectory = 11,
 }

@@ -257,6 +257,19 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
+    /// <summary>Records that the current call changes a name, which may lead through a bind mount.</summary>
+    /// <returns>The name's path in a replicated directory, or else nothing.</returns>
+    internal ReadOnlySpan<byte> OnNameChange(int thread, CallerPath path, bool isDirectory)
+    {
+        ReadOnlySpan<byte> replicated = path.Real.IsEmpty ? [] : _mounts.FindReplicated(thread, path.Real, isDirectory);
+        if (!replicated.IsEmpty)
+        {
+            _running.Begin();
+        }
+
+        return replicated;
+    }
+
     /// <summary>Records that the current call deletes, replaces or creates a name.</summary>
     internal void OnReplace(CallerPath path)
     {

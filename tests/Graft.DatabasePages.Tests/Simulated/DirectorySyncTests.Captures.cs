@@ -272,6 +272,11 @@ public sealed partial class DirectorySyncTests
     private void Delete(ModelInode inode)
     {
         _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
+        if (inode.Kind == LocalKind.Directory)
+        {
+            _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of(inode.Path));
+        }
+
         _files.Delete(inode);
     }
 }

@@ -14,8 +14,7 @@ public sealed partial class DirectorySyncTests
 
         _files.Delete(session);
         ModelInode next = Write(AddDirectory("new"), [2], "v2").Parent!;
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/plugin"));
-        _files.Rename(plugin, _files.Root, "old");
+        RenameAsApplication(plugin, "old");
         _files.Rename(next, _files.Root, "plugin");
         Array.ForEach([old, plugin], Delete);
         await CommitAsync();
@@ -307,8 +306,7 @@ public sealed partial class DirectorySyncTests
         switch (variant)
         {
             case "new parent":
-                _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/b"));
-                _files.Rename(directory, AddDirectory("c"), "b");
+                RenameAsApplication(directory, "b", AddDirectory("c"));
                 break;
             case "name reused":
                 AddDirectory("a");
@@ -338,8 +336,7 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
 
         _files.Delete(first);
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of(inner.Path));
-        _files.Rename(inner, outer, "c");
+        RenameAsApplication(inner, "c", outer);
         Array.ForEach([second, inner, outer], _files.Delete);
         await CommitAsync();
 
@@ -349,7 +346,7 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
-    public async Task A_wiped_directory_is_restored_instead_of_the_deleted_file_whose_name_it_took()
+    public async Task A_wiped_directory_is_restored_next_to_the_deleted_file_whose_name_it_took()
     {
         (ModelInode old, ModelInode directory) = (Write(_files.Root, [1], "a"), AddDirectory("b"));
         ModelInode file = Write(directory, [2]);
@@ -360,13 +357,20 @@ public sealed partial class DirectorySyncTests
         Array.ForEach([file, directory], _files.Delete);
         await CommitAsync();
 
-        Assert.Equal(["r/a", "r/a/file"], await RestoreTrashAsync());
+        Assert.Equal(["r/a", "r/a/file", "r/a.restored"], await RestoreTrashAsync());
     }
 
-    private void RenameAsApplication(ModelInode inode, string name)
+    private void RenameAsApplication(ModelInode inode, string name, ModelInode? parent = null)
     {
+        parent ??= _files.Root;
         _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
-        _files.Rename(inode, _files.Root, name);
+        if (inode.Kind == LocalKind.Directory)
+        {
+            _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of(inode.Path));
+            _sync.Add(FileHint.RenamingTo, Parent, TreePath.Of($"{parent.Path}/{name}"));
+        }
+
+        _files.Rename(inode, parent, name);
     }
 
     private Task PassTimeAsync(int seconds)

@@ -17,6 +17,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     private PageRun _run = null!;
     private DirectorySync _sync = null!;
     private ModelSupervisor _supervisor = null!;
+    private bool _hasOldMembers;
 
     public async ValueTask InitializeAsync()
     {
@@ -32,6 +33,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         )
         {
             SmallFileBytes = Small,
+            HasOldMembers = () => _hasOldMembers,
             Limits = new TreeLimits { EntriesMax = EntriesMax },
         };
         _run = await _log.BeginRunAsync();

@@ -54,6 +54,7 @@ public sealed class HintTests : IDisposable
                 "Removing site/a/new",
                 "Removing site/dangling",
                 "Removing site/b",
+                "RemovingDirectory site/b",
                 "Removing site/a/renamed",
                 "Removing site/a/table",
             ],
@@ -61,6 +62,48 @@ public sealed class HintTests : IDisposable
         );
         Assert.Equal(node.Output, $"{node.HintProcess}\n");
         Assert.Empty(node.Found);
+    }
+
+    [Fact]
+    public void Renames_of_directories_and_deletions_through_a_bind_mount_are_reported()
+    {
+        _folder.Options = [.. _folder.Options, "--track-writes"];
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-B",
+            "-c",
+            """
+            import ctypes, os
+            libc = ctypes.CDLL(None)
+            for name in "alias", "current/a", "current/c": os.mkdir(name)
+            os.symlink("x", "current/link")
+            # CLONE_NEWNS, MS_REC | MS_PRIVATE, and MS_BIND.
+            if libc.unshare(0x20000) or libc.mount(None, b"/", None, 0x44000, None): exit(77)
+            assert libc.mount(b"current", b"alias", None, 0x1000, None) == 0
+            os.unlink("alias/link")
+            os.rename("alias/a", "alias/b")
+            libc.renameat2(-100, b"current/b", -100, b"current/c", 2)
+            os.rename("current/c", "current/c.log")
+            """
+        );
+
+        int code = node.WaitForExit();
+
+        Assert.SkipWhen(code == 77, "Only root mounts file systems.");
+        Assert.Equal((0, ""), (code, node.Errors));
+        Assert.Equal(
+            [
+                "Removing site/link",
+                "Removing site/a",
+                "RenamingTo site/b",
+                "Removing site/b",
+                "Removing site/c",
+                "Exchanging site/c",
+                "Removing site/c",
+            ],
+            node.Hints.Where(static hint => hint.Kind != HintKind.RemovingDirectory)
+                .Select(static hint => $"{hint.Kind} {hint.Path}")
+        );
     }
 
     [Fact]

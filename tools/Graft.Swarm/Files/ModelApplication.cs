@@ -307,8 +307,22 @@ internal sealed partial class ModelApplication
     private void Rename(ModelInode inode, ModelInode directory, string name)
     {
         _note($"rename {inode.Path} to {directory.Path}/{name}");
-        Hint(FileHint.Removing, inode.Path);
+        HintRemoval(inode);
+        if (inode.Kind == LocalKind.Directory)
+        {
+            Hint(FileHint.RenamingTo, $"{directory.Path}/{name}");
+        }
+
         _files.Rename(inode, directory, name);
+    }
+
+    private void HintRemoval(ModelInode inode)
+    {
+        Hint(FileHint.Removing, inode.Path);
+        if (inode.Kind == LocalKind.Directory)
+        {
+            Hint(FileHint.RemovingDirectory, inode.Path);
+        }
     }
 
     private void Delete()
@@ -324,7 +338,7 @@ internal sealed partial class ModelApplication
             _note($"delete {inode.Path}{(isOutside ? " from outside" : "")}");
             if (!isOutside)
             {
-                Hint(FileHint.Removing, inode.Path);
+                HintRemoval(inode);
             }
 
             _files.Delete(inode);
