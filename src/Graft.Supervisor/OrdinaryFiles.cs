@@ -52,31 +52,26 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnDelete(int thread, CallerPath path)
     {
         ReadOnlySpan<byte> real = FindReplicated(thread, path, path.Status.Kind);
-        try
+        if (path.Status.Kind != FileKind.Directory || !HasEntries(real))
         {
-            if (
-                path.Status.Kind == FileKind.Directory
-                && roots.IsReplicated(real)
-                && Directory.EnumerateFileSystemEntries(Encoding.UTF8.GetString(real)).Any()
-            )
-            {
-                return;
-            }
+            TrySendRemoval(thread, real, path.Status.Kind);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            // The directory may be empty.
-        }
-
-        TrySendRemoval(thread, real, path.Status.Kind);
     }
 
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
+    /// <summary>Records a rename, unless its target will make it fail.</summary>
+    /// <remarks>After a successful retry, the node would replay both calls, and misattribute deletions.</remarks>
     internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
     {
         FileKind kind = from.Status.Kind;
-        bool isSent = TrySendRemoval(thread, FindReplicated(thread, from, kind), kind);
+        ReadOnlySpan<byte> source = FindReplicated(thread, from, kind);
+        if (WillFail(thread, kind, to, isExchange))
+        {
+            return;
+        }
+
+        bool isSent = TrySendRemoval(thread, source, kind);
         if (isExchange)
         {
             isSent &= TrySendRemoval(thread, FindReplicated(thread, to, to.Status.Kind), to.Status.Kind);
@@ -98,6 +93,30 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     /// <summary>Records an <c>ftruncate</c>, after which even <c>O_APPEND</c> writes replace old contents.</summary>
     internal void OnTruncate(int thread, int descriptor, in FileStatus file) =>
         SendHint(HintKind.Truncating, thread, descriptor, file);
+
+    // ENOENT, EISDIR, ENOTEMPTY and ENOTDIR of rename(2). A missing target has the kind Other.
+    private bool WillFail(int thread, FileKind source, CallerPath to, bool isExchange) =>
+        to.Status.Kind switch
+        {
+            FileKind.Other => isExchange,
+            _ when isExchange => false,
+            FileKind.Directory => source != FileKind.Directory || HasEntries(FindReplicated(thread, to, source)),
+            _ => source == FileKind.Directory,
+        };
+
+    private bool HasEntries(ReadOnlySpan<byte> real)
+    {
+        try
+        {
+            return roots.IsReplicated(real)
+                && Directory.EnumerateFileSystemEntries(Encoding.UTF8.GetString(real)).Any();
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The directory may be empty.
+            return false;
+        }
+    }
 
     private ReadOnlySpan<byte> FindReplicated(int thread, CallerPath path, FileKind kind) =>
         tracker is null ? path.Real : tracker.OnNameChange(thread, path, kind == FileKind.Directory);

@@ -34,6 +34,9 @@ public sealed class HintTests : IDisposable
                 os.rename("new", "renamed", src_dir_fd=directory, dst_dir_fd=directory)
                 os.unlink("current/dangling")
                 os.mkdir("current/b")
+                for old, new in (b"../b", b"../a"), (b"../b", b"table"), (b"table", b"../b"):
+                    assert ctypes.CDLL(None).renameat2(directory, old, directory, new, 0) == -1
+                assert ctypes.CDLL(None).renameat2(directory, b"../b", directory, b"missing", 2) == -1
                 os.rmdir("current/b/")
                 assert ctypes.CDLL(None).remove(b"current/a") == -1
                 ctypes.CDLL(None).renameat2(directory, b"renamed", directory, b"table", 2)
@@ -75,7 +78,7 @@ public sealed class HintTests : IDisposable
             """
             import ctypes, os
             libc = ctypes.CDLL(None)
-            for name in "alias", "current/a", "current/c": os.mkdir(name)
+            for name in "alias", "current/a", "current/b", "current/c": os.mkdir(name)
             os.symlink("x", "current/link")
             # CLONE_NEWNS, MS_REC | MS_PRIVATE, and MS_BIND.
             if libc.unshare(0x20000) or libc.mount(None, b"/", None, 0x44000, None): exit(77)
@@ -83,7 +86,8 @@ public sealed class HintTests : IDisposable
             os.unlink("alias/link")
             os.rename("alias/a", "alias/b")
             libc.renameat2(-100, b"current/b", -100, b"current/c", 2)
-            os.rename("current/c", "current/c.log")
+            os.rename("current/c", "current/d")
+            os.rename("current/d", "current/d.log")
             """
         );
 
@@ -100,6 +104,8 @@ public sealed class HintTests : IDisposable
                 "Removing site/c",
                 "Exchanging site/c",
                 "Removing site/c",
+                "RenamingTo site/d",
+                "Removing site/d",
             ],
             node.Hints.Where(static hint => hint.Kind != HintKind.RemovingDirectory)
                 .Select(static hint => $"{hint.Kind} {hint.Path}")
