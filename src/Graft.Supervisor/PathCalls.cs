@@ -43,6 +43,11 @@ internal sealed class PathCalls(
             return;
         }
 
+        if (outcome == PathOutcome.Hidden && tracker?.TryRefuseHiddenOpen(call, open.Flags) == true)
+        {
+            return;
+        }
+
         if (exists ? isExclusive || _path.Status.Kind != FileKind.Regular : outcome != PathOutcome.Missing)
         {
             Pass(call, outcome);
@@ -180,6 +185,11 @@ internal sealed class PathCalls(
         else if (
             MayReplace(call, _path)
             && MayReplace(call, _target)
+            && tracker?.TryRefuseNewName(call, _path.Status.Identity, _path, _target) != true
+            && (
+                (flags & Exchange) == 0
+                || tracker?.TryRefuseNewName(call, _target.Status.Identity, _target, _path) != true
+            )
             && tracker?.TryHoldIncoming(call, _path, _target, isLink: false) != true
             && TryRelease(call, _path)
             && TryRelease(call, _target)
@@ -225,12 +235,16 @@ internal sealed class PathCalls(
                 ProcessFolder.TryExamine(call.Process, from.Directory, out file);
             }
 
+            if (tracker?.TryRefuseNewName(call, file.Identity, _path, _target) == true)
+            {
+                return;
+            }
+
             if (!_path.Real.IsEmpty)
             {
                 files.OnLink(_path, file);
             }
 
-            tracker?.OnNewName(file.Identity, _path, _target);
             files.OnLink(_target, file);
             files.OnWrite(_target);
             tracker?.OnReplace(_target);

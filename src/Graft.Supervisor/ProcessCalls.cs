@@ -10,7 +10,10 @@ internal sealed unsafe class ProcessCalls(CallListener listener, RunProcesses pr
 
     private readonly bool _canInspectAll = CallerStatus.OfSupervisor().CanInspectAll;
 
-    internal static bool IsTracing { get; } = Environment.GetEnvironmentVariable(TraceVariable) != "off";
+    /// <summary>Whether tracing should succeed. The supervisor's own tracer may attach to its children first.</summary>
+    internal static bool ExpectsTracer => IsTracing && Tracee.IsAllowed() && CallerStatus.OfSupervisor().Tracer == 0;
+
+    private static bool IsTracing { get; } = Environment.GetEnvironmentVariable(TraceVariable) != "off";
 
     /// <summary>Traces a process that the supervisor has spawned, before the process executes its program.</summary>
     internal void Execute(in Notification call)

@@ -73,7 +73,7 @@ internal sealed class ProgramCalls
             return;
         }
 
-        if (TryClose(call) || _tracker?.TryHandle(call) == true)
+        if (TryHandleTable(call) || _tracker?.TryHandle(call) == true)
         {
             return;
         }
@@ -176,9 +176,15 @@ internal sealed class ProgramCalls
         }
     }
 
-    // A close changes no file, so it doesn't wait during a pause.
-    private bool TryClose(in Notification call)
+    // These calls affect only the descriptor table, so they don't wait during a pause.
+    private bool TryHandleTable(in Notification call)
     {
+        if ((SystemCall)call.Number is SystemCall.Clone or SystemCall.Clone3)
+        {
+            _held.Clone(call);
+            return true;
+        }
+
         if ((SystemCall)call.Number != SystemCall.Close)
         {
             return false;

@@ -42,10 +42,17 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _node = node;
         var roots = new RunRoots(options.Roots, options.Databases, ExcludePatterns.Parse(options.Excludes));
         _wake = (int)Linux.Call(SystemCall.Event, 0, Linux.CloseOnExecute);
-        _processes = new RunProcesses(Wake, options.TracksWrites, ProcessCalls.IsTracing);
+        _processes = new RunProcesses(Wake, options.TracksWrites, ProcessCalls.ExpectsTracer);
         _listener = new CallListener(_processes.WaitForListener());
         _refusals = new CallRefusals(_listener, node, options.Protocol);
-        var held = new HeldCalls(_listener, _processes.Stops, _processes.Injector, _refusals.Report)
+        var held = new HeldCalls(
+            _listener,
+            _processes.Stops,
+            _processes.Injector,
+            new Placeholder(_listener),
+            new OpenFileLimits(),
+            _refusals.Report
+        )
         {
             TracksWrites = options.TracksWrites,
         };

@@ -25,7 +25,7 @@ internal sealed unsafe class CallFilter
     /// intercepted, so that the new process can be traced from its first instruction.
     /// </param>
     /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
-    /// <param name="isTraced">Whether a tracer is to repeat interrupted calls. Nothing else repeats a close.</param>
+    /// <param name="isTraced">Whether a tracer is expected. Otherwise a <see cref="DescriptorPool"/> is needed.</param>
     internal CallFilter(ulong spawnPath, bool tracksWrites, bool isTraced)
     {
         _tracksWrites = tracksWrites;
@@ -58,11 +58,7 @@ internal sealed unsafe class CallFilter
             AddStreams();
         }
 
-        if (isTraced)
-        {
-            For(SystemCall.Close, AddClose);
-        }
-
+        AddPlaceholders(isTraced);
         For(SystemCall.Write, AddWrite);
         For(SystemCall.WriteAt, AddWrite);
         For(SystemCall.Execute, () => AddExecute(spawnPath));
@@ -221,6 +217,11 @@ internal sealed unsafe class CallFilter
         If((uint)SystemCall.FlushFileSystem, Notify);
         If((uint)SystemCall.FlushRange, Notify);
         If((uint)SystemCall.LandlockRestrict, Notify);
+
+        // These calls can give a synchronous descriptor a number whose writes aren't intercepted.
+        If((uint)SystemCall.SendMessage, Notify);
+        If((uint)SystemCall.SendMessages, Notify);
+        If((uint)SystemCall.GetDescriptor, Notify);
         Before(SystemCall.WriteVectorAt2, () =>
         {
             LoadArgument(5);
@@ -295,12 +296,25 @@ internal sealed unsafe class CallFilter
         AddIfWatched(0);
     }
 
-    // For SpareDescriptors. The higher ranges would slow down programs that close every possible number.
-    private void AddClose()
+    // Intercepting the closes of all ranges would slow down programs that close every possible number.
+    private void AddPlaceholders(bool isTraced)
     {
-        LoadArgument(0);
-        NotifyIfIn([WatchedDescriptors.Ranges[0]]);
-        Return(Allow);
+        For(SystemCall.Close, () =>
+        {
+            LoadArgument(0);
+            NotifyIfIn(isTraced ? [WatchedDescriptors.Ranges[0]] : DescriptorPool.Ranges);
+            Return(Allow);
+        });
+        if (!isTraced)
+        {
+            If((uint)SystemCall.Clone3, Notify);
+            For(SystemCall.Clone, () =>
+            {
+                LoadArgument(0);
+                AllowUnlessFlag(CallInjector.SharesFiles);
+                Return(Notify);
+            });
+        }
     }
 
     private void AddExecute(ulong spawnPath)

@@ -6,11 +6,14 @@ namespace Graft.Supervisor;
 /// <summary>Executes each <see cref="Injection"/>, by changing the registers of a stopped thread.</summary>
 /// <remarks>
 /// The thread's signals are blocked meanwhile, so none of the application's code runs between the calls. The main loop
-/// may request and find injections. All other methods are for the tracer's thread.
+/// may request and find injections, and report clones. All other methods are for the tracer's thread.
 /// </remarks>
 /// <param name="stops">Stops threads.</param>
 internal sealed class CallInjector(ThreadStops stops)
 {
+    /// <summary>CLONE_FILES.</summary>
+    internal const uint SharesFiles = 0x400;
+
     private readonly ConcurrentDictionary<int, (Notification Call, Injection Injection)> _requested = [];
     private readonly ConcurrentDictionary<int, Running> _running = [];
     private volatile bool _hasSharedTables;
@@ -79,9 +82,9 @@ internal sealed class CallInjector(ThreadStops stops)
     }
 
     /// <summary>Examines the flags with which a thread has created a thread or a process (clone(2)).</summary>
-    internal void OnClone(in Notification call)
+    /// <returns>Whether the two share a descriptor table.</returns>
+    internal bool OnClone(in Notification call)
     {
-        const ulong SharesFiles = 0x400;
         const ulong IsThread = 0x10000;
         Span<ulong> flags = [(SystemCall)call.Number == SystemCall.Clone ? call.Argument0 : 0];
         if ((SystemCall)call.Number == SystemCall.Clone3)
@@ -89,7 +92,12 @@ internal sealed class CallInjector(ThreadStops stops)
             CallListener.TryReadMemory(call.Process, call.Argument0, MemoryMarshal.AsBytes(flags));
         }
 
-        _hasSharedTables |= (flags[0] & (SharesFiles | IsThread)) == SharesFiles;
+        if ((flags[0] & (SharesFiles | IsThread)) == SharesFiles)
+        {
+            _hasSharedTables = true;
+        }
+
+        return (flags[0] & SharesFiles) != 0;
     }
 
     internal void Forget(int thread)

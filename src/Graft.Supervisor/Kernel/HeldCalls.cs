@@ -7,24 +7,32 @@ namespace Graft.Supervisor;
 /// <param name="listener">The source of the calls.</param>
 /// <param name="stops">Restarts calls.</param>
 /// <param name="injector">Reserves descriptor numbers.</param>
+/// <param name="placeholder">Keeps descriptor numbers occupied.</param>
+/// <param name="limits">Raises the limit for open files.</param>
 /// <param name="report">Receives the explanation when a process can't be given a descriptor.</param>
 internal sealed unsafe class HeldCalls(
     CallListener listener,
     ThreadStops stops,
     CallInjector injector,
+    Placeholder placeholder,
+    OpenFileLimits limits,
     Action<string> report
 ) : IHeldCalls
 {
     private const int AccessMode = 3;
     private const int AnyFree = -1;
+    private const string UntracedRemedy =
+        " Without tracing, a process with several threads can have about 380 database files open. Allow ptrace for "
+        + "graft run. If you can't, and the process has fewer, set GRAFT_RUN_TRACE=off.";
 
     private readonly CallerStatus _own = CallerStatus.OfSupervisor();
     private readonly CallerStatus _caller = new();
     private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
     private readonly BitArray _issued = new(WatchedDescriptors.End);
     private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
-    private readonly OpenFileLimits _limits = new();
-    private readonly SpareDescriptors _spares = new(listener, stops);
+    private readonly DescriptorPool _pool = new(listener, limits, placeholder);
+    private readonly OpenFileLimits _limits = limits;
+    private readonly SpareDescriptors _spares = new(listener, stops, placeholder);
     private readonly HashSet<(int Process, int Number)> _targets = [];
 
     // The descriptors of WALs and journals, until their first sync.
@@ -41,7 +49,10 @@ internal sealed unsafe class HeldCalls(
     internal (int Process, int Descriptor) LastInstalled { get; private set; }
 
     // Whether a free number stays free, because only the suspended caller uses its descriptor table.
-    private bool IsCallerAlone => _caller.Threads == 1 && !injector.HasSharedTables;
+    private bool IsCallerAlone =>
+        _caller.Threads == 1 && !(injector.HasSharedTables && (IsCallerTraced || _pool.IsFilled(_caller.Process)));
+
+    private bool IsCallerTraced => _caller.Tracer == stops.Tracer;
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
@@ -127,16 +138,37 @@ internal sealed unsafe class HeldCalls(
         }
     }
 
+    /// <summary>Responds to a call that may create a thread.</summary>
+    internal void Clone(in Notification call)
+    {
+        if (_caller.TryRead(call.Process) && !IsCallerTraced)
+        {
+            bool wasAlone = IsCallerAlone;
+            if (injector.OnClone(call) && wasAlone)
+            {
+                _pool.Fill(call, _caller.Process);
+            }
+        }
+
+        listener.Continue(call.Id);
+    }
+
     /// <summary>Responds to a close of a watched number, which may become a spare if it is a database's.</summary>
     internal void Close(in Notification call, bool isDatabase)
     {
         int number = unchecked((int)call.Argument0);
-        if (WasIssued(number) && _caller.TryRead(call.Process))
+        if ((WasIssued(number) || _pool.IsUsed) && _caller.TryRead(call.Process))
         {
             _spares.Forget(_caller.Process, number);
             _unsynced.Remove((_caller.Process, number));
-            bool needsSpare = isDatabase && !IsCallerAlone && _caller.Tracer == stops.Tracer;
-            if (needsSpare && _spares.TryKeep(call, _caller.Process, number))
+            if (
+                !IsCallerAlone
+                && (
+                    IsCallerTraced
+                        ? isDatabase && _spares.TryKeep(call, _caller.Process, number)
+                        : _pool.TryKeep(call, _caller.Process, number)
+                )
+            )
             {
                 return;
             }
@@ -165,7 +197,7 @@ internal sealed unsafe class HeldCalls(
         InstallOutcome outcome = InstallOutcome.Declined;
         if (
             ProcessFolder.ReadMountNamespace(call.Process) != _mounts
-            || TakeTracked(call, mayOverwriteLarge, out outcome) is not (> 0 and int target)
+            || TakeTracked(call, mayOverwriteLarge, open.Flags, out outcome) is not (> 0 and int target)
             || OpenAsCaller(open.Flags, open.Mode) is not (>= 0 and int source)
         )
         {
@@ -191,12 +223,12 @@ internal sealed unsafe class HeldCalls(
     /// Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>. A container may forbid
     /// the necessary pidfd_getfd(2).
     /// </summary>
-    internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file)
+    internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file, int status)
     {
         bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
         bool isHigh = unchecked((int)call.Argument0) >= TrackedDescriptors.SelectEnd;
         if (
-            TakeTracked(call, isHigh, out InstallOutcome outcome) is not (> 0 and int target)
+            TakeTracked(call, isHigh, status, out InstallOutcome outcome) is not (> 0 and int target)
             || (isControl && unchecked((uint)call.Argument2) > target)
         )
         {
@@ -293,6 +325,7 @@ internal sealed unsafe class HeldCalls(
                 $"The application could not open {Encoding.UTF8.GetString(path)}, because Graft found no usable "
                     + "descriptor number below the process's hard limit for open files. Raise the limit to 65536 "
                     + "(ulimit -n, or LimitNOFILE in systemd)."
+                    + (IsCallerTraced ? "" : UntracedRemedy)
             );
         }
 
@@ -308,11 +341,20 @@ internal sealed unsafe class HeldCalls(
             return occupied;
         }
 
-        // Without the tracer nothing can reserve a number, and the application couldn't use its databases at all.
-        return IsCallerAlone || !stops.TryRestart(listener, new Notification { Id = call.Id, Process = call.Process })
-            ? AnyFree
-            : null;
+        if (!IsCallerTraced)
+        {
+            // A process that is alone may have inherited placeholders instead of free numbers.
+            int pooled = _pool.IsUsed ? FindPooled(call.Process, isOdd) : 0;
+            return pooled == 0 && IsCallerAlone ? AnyFree : pooled;
+        }
+
+        return IsCallerAlone ? AnyFree
+            : stops.TryRestart(listener, new Notification { Id = call.Id, Process = call.Process }) ? null
+            : 0;
     }
+
+    private int FindPooled(int thread, bool? isOdd) =>
+        _pool.Find(injector.HasSharedTables ? null : _caller.Process, thread, isOdd);
 
     private int InstallWatched(in HeldCall call, int source, int target)
     {
@@ -350,7 +392,7 @@ internal sealed unsafe class HeldCalls(
         );
 
     // Returns a number that no other thread can take. Otherwise returns 0, and the outcome for the call.
-    private int TakeTracked(Notification call, bool mayExceedSelect, out InstallOutcome outcome)
+    private int TakeTracked(Notification call, bool mayExceedSelect, int flags, out InstallOutcome outcome)
     {
         outcome = InstallOutcome.Declined;
         if (!_caller.TryRead(call.Process))
@@ -361,6 +403,13 @@ internal sealed unsafe class HeldCalls(
         if (FindReserved(call.Process) is { } reserved)
         {
             return TrackedDescriptors.ReportsAllWrites(reserved) ? reserved : 0;
+        }
+
+        // Without the tracer, a synchronous write can wait only if it is intercepted.
+        if ((flags & Linux.Synchronous) != 0 && !IsCallerTraced && !IsCallerAlone)
+        {
+            int pooled = FindPooled(call.Process, isOdd: true);
+            return TrackedDescriptors.ReportsAllWrites(pooled) ? pooled : 0;
         }
 
         int free = Choose(null);

@@ -20,6 +20,7 @@ internal static unsafe partial class Linux
     internal const int Invalid = 22;
     internal const int TooManyFiles = 24;
     internal const int NoSystemCall = 38;
+    internal const int NotSupported = 95;
 
     // Flags of open(2).
     internal const int WriteOnly = 1;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Globalization;
@@ -47,15 +48,27 @@ internal static unsafe class ProcessFolder
     /// <param name="numbers">The destination, which is cleared first.</param>
     internal static void ReadNumbers(ReadOnlySpan<byte> path, List<int> numbers)
     {
+        numbers.Clear();
+        ReadNames(path, numbers, static (name, found) =>
+        {
+            if (Utf8Parser.TryParse(name, out int number, out _))
+            {
+                found.Add(number);
+            }
+        });
+    }
+
+    /// <summary>Passes each name in the directory at a null-terminated path to a callback.</summary>
+    internal static void ReadNames<TState>(ReadOnlySpan<byte> path, TState state, ReadOnlySpanAction<byte, TState> add)
+    {
         const int NameOffset = 19;
         const int LengthOffset = 16;
         const int Size = 16 << 10;
         byte* buffer = stackalloc byte[Size];
-        numbers.Clear();
         nint folder;
         fixed (byte* text = path)
         {
-            folder = Linux.Call(SystemCall.Open, (nint)text, Linux.CloseOnExecute);
+            folder = Linux.Call(SystemCall.Open, (nint)text, Linux.DirectoryOnly | Linux.CloseOnExecute);
         }
 
         while (folder >= 0 && Linux.Call(SystemCall.ReadFolder, folder, (nint)buffer, Size) is > 0 and nint length)
@@ -63,11 +76,8 @@ internal static unsafe class ProcessFolder
             for (var entries = new ReadOnlySpan<byte>(buffer, (int)length); !entries.IsEmpty; )
             {
                 int size = BinaryPrimitives.ReadUInt16LittleEndian(entries[LengthOffset..]);
-                if (Utf8Parser.TryParse(entries[NameOffset..size], out int number, out _))
-                {
-                    numbers.Add(number);
-                }
-
+                ReadOnlySpan<byte> name = entries[NameOffset..size];
+                add(name[..name.IndexOf((byte)0)], state);
                 entries = entries[size..];
             }
         }
@@ -94,6 +104,14 @@ internal static unsafe class ProcessFolder
         Span<byte> path = stackalloc byte[PathMax];
         WritePath(path, process, "/fd/"u8, descriptor);
         return Linux.TryExamine(path, isLink: false, out file);
+    }
+
+    /// <summary>Returns whether the supervisor isn't permitted to inspect a thread.</summary>
+    internal static bool IsHidden(int thread)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, thread, "/ns/mnt"u8);
+        return !Linux.TryExamine(path, isLink: false, out _) && Linux.Error == Linux.AccessDenied;
     }
 
     /// <summary>Reads the file position and the open flags of a process's descriptor.</summary>

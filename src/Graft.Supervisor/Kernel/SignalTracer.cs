@@ -22,6 +22,9 @@ internal sealed unsafe class SignalTracer(
     WriteStepper stepper
 )
 {
+    // MSG_DONTWAIT.
+    private const ulong DoNotWait = 0x40;
+
     private readonly CallerPath _path = new();
 
     private enum TraceEvent
@@ -187,6 +190,8 @@ internal sealed unsafe class SignalTracer(
             or SystemCall.WriteVectorAt2
             or SystemCall.SendFile
             or SystemCall.Control => CanBlock(call.Process, call.Argument0),
+            SystemCall.SendMessage => (call.Argument2 & DoNotWait) == 0 && CanBlock(call.Process, call.Argument0),
+            SystemCall.SendMessages => (call.Argument3 & DoNotWait) == 0 && CanBlock(call.Process, call.Argument0),
             SystemCall.Splice => CanBlock(call.Process, call.Argument0) || CanBlock(call.Process, call.Argument2),
             _ => false,
         };

@@ -4,18 +4,14 @@ namespace Graft.Supervisor;
 /// Keeps the numbers of closed database files occupied, so that later opens need no
 /// <see cref="DescriptorReservation"/>.
 /// </summary>
-/// <remarks>
-/// Installing a placeholder over a descriptor closes the file and releases its locks (do_dup2 in fs/file.c), but the
-/// number is never free. The placeholder is the read end of a pipe, which has a unique inode and rejects writes.
-/// </remarks>
 /// <param name="listener">The source of the calls.</param>
 /// <param name="stops">Reports the closes that the kernel will repeat.</param>
-internal sealed unsafe class SpareDescriptors(CallListener listener, ThreadStops stops)
+/// <param name="placeholder">The file that occupies the numbers.</param>
+internal sealed class SpareDescriptors(CallListener listener, ThreadStops stops, Placeholder placeholder)
 {
     // The limit for a process's odd numbers, and for its even ones.
     private const int CountMax = 8;
 
-    private readonly (int Descriptor, FileIdentity Identity) _placeholder = CreatePlaceholder();
     private readonly List<Spare> _spares = [];
     private int _pruneAt;
 
@@ -24,13 +20,13 @@ internal sealed unsafe class SpareDescriptors(CallListener listener, ThreadStops
     {
         if (_spares.Count > _pruneAt)
         {
-            _spares.RemoveAll(spare => !IsPlaceholder(spare.Process, spare.Number));
+            _spares.RemoveAll(spare => !placeholder.IsAt(spare.Process, spare.Number));
             _pruneAt = (2 * _spares.Count) + 64;
         }
 
         bool isKept =
             _spares.Count(spare => spare.Matches(process, int.IsOddInteger(number))) < CountMax
-            && listener.AddDescriptor(call.Id, _placeholder.Descriptor, number, Linux.CloseOnExecute, false) == 0
+            && placeholder.TryInstall(call.Id, number)
             && listener.Finish(call.Id, 0);
         if (isKept)
         {
@@ -55,7 +51,7 @@ internal sealed unsafe class SpareDescriptors(CallListener listener, ThreadStops
             ForgetInterrupted();
 
             // The filter doesn't see exec, close_range or dup2 remove a placeholder.
-            if (_spares.Contains(spare) && IsPlaceholder(thread, spare.Number))
+            if (_spares.Contains(spare) && placeholder.IsAt(thread, spare.Number))
             {
                 return spare.Number;
             }
@@ -73,18 +69,6 @@ internal sealed unsafe class SpareDescriptors(CallListener listener, ThreadStops
         _spares.RemoveAll(spare => spare.Process == process && spare.Number == number);
     }
 
-    private static (int Descriptor, FileIdentity Identity) CreatePlaceholder()
-    {
-        int* ends = stackalloc int[2];
-        if (Linux.Call(SystemCall.Pipe, (nint)ends, Linux.CloseOnExecute) != 0)
-        {
-            throw new IOException($"Could not create a pipe: {Linux.Describe(Linux.Error)}.");
-        }
-
-        Linux.Call(SystemCall.Close, ends[1]);
-        return (ends[0], Linux.Examine(ends[0]).Identity);
-    }
-
     private void ForgetInterrupted()
     {
         while (stops.InterruptedCloses.TryDequeue(out (int Thread, int Descriptor) close))
@@ -92,9 +76,6 @@ internal sealed unsafe class SpareDescriptors(CallListener listener, ThreadStops
             _spares.RemoveAll(spare => (spare.Closer, spare.Number) == close);
         }
     }
-
-    private bool IsPlaceholder(int thread, int number) =>
-        ProcessFolder.TryExamine(thread, number, out FileStatus file) && file.Identity == _placeholder.Identity;
 
     private sealed record Spare(int Process, int Number, int Closer)
     {

@@ -29,6 +29,13 @@ internal static unsafe class Tracee
         return Trace(Request.Seize, process, 0, Events | KillOnExit) ? 0 : Linux.Error;
     }
 
+    /// <summary>Returns false if a seccomp profile forbids ptrace. Any thread may call this.</summary>
+    internal static bool IsAllowed()
+    {
+        const int NoProcess = 3;
+        return Attach(0) == NoProcess;
+    }
+
     internal static void Continue(int thread, int signal, bool stopsAtCalls) =>
         Trace(stopsAtCalls ? Request.ContinueToCall : Request.Continue, thread, 0, signal);
 

@@ -24,6 +24,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     private readonly Lock _gate = new();
     private readonly CallerStatus _stopped = new();
     private volatile bool _hasSteppedProcess;
+    private volatile bool _stepsAll;
 
     private enum Mode
     {
@@ -101,6 +102,24 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         }
     }
 
+    /// <summary>Steps every process for the rest of the run.</summary>
+    internal void StepAll()
+    {
+        if (_stepsAll)
+        {
+            return;
+        }
+
+        // A process that the search misses is new, and finds these flags at its first stop.
+        (_stepsAll, _hasSteppedProcess) = (true, true);
+        var tree = new ProcessTree();
+        tree.Read();
+        foreach (int process in tree.Processes.Where(tree.IsDescendant))
+        {
+            StepProcess(process, opener: null);
+        }
+    }
+
     /// <summary>Begins to step a thread that has stopped for a signal or an event, if that is needed.</summary>
     /// <param name="thread">The thread.</param>
     /// <param name="mayBeNew">Whether this may be the first stop of a process, which inherits descriptors.</param>
@@ -111,8 +130,13 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
             _hasSteppedProcess
             && _stopped.TryRead(thread)
             && (
-                _processes.ContainsKey(_stopped.Process)
-                || (mayBeNew && _stopped.Threads == 1 && ListUntracked(thread).Count > 0)
+                _stepsAll
+                || _processes.ContainsKey(_stopped.Process)
+                || (
+                    mayBeNew
+                    && _stopped.Threads == 1
+                    && (ListUntracked(thread).Count > 0 || ProcessFolder.IsHidden(thread))
+                )
             )
         )
         {
@@ -130,14 +154,22 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
             _threads.TryRemove(thread, out _);
         }
 
+        if (registers.Result <= 0)
+        {
+            return;
+        }
+
+        bool isSynchronous = IsSynchronousWrite(registers.ToCall(thread), out int descriptor);
         if (
-            registers.Result > 0
-            && IsSynchronousWrite(registers.ToCall(thread), out int descriptor)
-            && ProcessFolder.TryExamine(thread, descriptor, out FileStatus file)
-            && file.Kind == FileKind.Regular
+            descriptor >= 0
+            && (
+                ProcessFolder.TryExamine(thread, descriptor, out FileStatus file)
+                    ? isSynchronous && file.Kind == FileKind.Regular
+                    : ProcessFolder.IsHidden(thread)
+            )
         )
         {
-            injector.Begin(thread, registers, new Sync(descriptor));
+            injector.Begin(thread, registers, new Sync(descriptor, isSynchronous));
         }
     }
 
@@ -149,7 +181,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         _owners.Remove(thread);
     }
 
-    private static bool IsSynchronous(int thread, int descriptor) =>
+    internal static bool IsSynchronous(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.Synchronous) != 0;
 
     // No thread can duplicate and close a descriptor during the search, because it would stop between those calls.
@@ -166,6 +198,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
                         or SystemCall.Duplicate3;
             if (
                 mayHaveNone
+                && !_stepsAll
                 && _processes.TryGetValue(process, out int known)
                 && (known < 0 || !IsSynchronous(ended.Process, known))
             )
@@ -174,7 +207,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
                 {
                     _processes[process] = found;
                 }
-                else if (!_opening.Values.Contains(process))
+                else if (!_opening.Values.Contains(process) && !ProcessFolder.IsHidden(ended.Process))
                 {
                     _processes.TryRemove(process, out _);
                 }
@@ -190,12 +223,25 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     }
 
     // The write has flushed the local disk already, so this is the sync that asks the least of the kernel.
-    private sealed class Sync(int descriptor) : Injection
+    private sealed class Sync(int descriptor, bool isSynchronous) : Injection
     {
         internal override IEnumerable<Registers> ListCalls(Registers original)
         {
+            const int GetFlags = 3;
+            const int NotSeekable = 29;
+            if (!isSynchronous)
+            {
+                // Only its registers reveal the flags of a process that can't be inspected.
+                yield return original.Call(SystemCall.FileControl, descriptor, GetFlags);
+                if (Result < 0 || (Result & Linux.Synchronous) == 0)
+                {
+                    Result = original.Result;
+                    yield break;
+                }
+            }
+
             yield return original.Call(SystemCall.FlushRange, descriptor, 0, 1, Linux.WaitForRange);
-            Result = Result < 0 ? Result : original.Result;
+            Result = Result is < 0 and not -NotSeekable ? Result : original.Result;
         }
     }
 }

@@ -13,18 +13,24 @@ namespace Graft.Supervisor;
 /// <param name="roots">The replicated directories.</param>
 /// <param name="mounts">The mounts of those directories.</param>
 /// <param name="node">The connection to the node.</param>
+/// <param name="report">Receives the explanation when syncs are slow.</param>
 internal sealed class SyncedFiles(
     WrittenFiles files,
     IGuardedDatabases databases,
     RunRoots roots,
     RootMounts mounts,
-    NodeSocket node
+    NodeSocket node,
+    Action<string> report
 )
 {
     // The inode numbers of the files that were mapped since the last sync. Dirty pages outlive their mapping.
     private readonly HashSet<ulong> _mapped = [];
+    private readonly HiddenMappings _hidden = new(roots, databases);
     private readonly CallerPath _path = new();
     private readonly byte[] _treePath = new byte[2 * CallerPath.LengthMax];
+
+    /// <summary>Whether a process that can't be inspected has opened a file that it could map for writing.</summary>
+    internal bool HasHiddenWriter { get; set; }
 
     /// <summary>Records a writable mapping.</summary>
     internal void OnMap(int thread, WrittenFile file)
@@ -76,6 +82,9 @@ internal sealed class SyncedFiles(
     private static bool HasOtherName(ReadOnlySpan<byte> path, in FileStatus status) =>
         status.LinkCount > 1 || IsDeleted(path);
 
+    private static bool IsMappable(int thread, int descriptor) =>
+        ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.ReadWrite) != 0;
+
     private static bool IsDeleted(ReadOnlySpan<byte> path) => path.EndsWith(" (deleted)"u8);
 
     private bool IsDatabase(in FileStatus status) =>
@@ -120,12 +129,21 @@ internal sealed class SyncedFiles(
             OnMap(call.Process, file);
         }
 
-        if (file is { IsMapped: true })
+        // No record shows the mappings of a hidden process, or of a descriptor that came over a socket.
+        bool mayBeMapped =
+            HasHiddenWriter
+            || (
+                file is { HasAppender: false }
+                && !TrackedDescriptors.ReportsAllWrites(descriptor)
+                && IsMappable(call.Process, descriptor)
+            );
+        if (file is not null && (file.IsMapped || mayBeMapped))
         {
             file.Ranges.Add(range);
         }
 
-        bool needsInode = HasOtherName(_path.Real, status) || file is not { IsMapped: false, IsUntracked: false };
+        bool needsInode =
+            mayBeMapped || HasOtherName(_path.Real, status) || file is not { IsMapped: false, IsUntracked: false };
         if (needsInode)
         {
             node.SendSynced(status.Identity.Number);
@@ -169,7 +187,7 @@ internal sealed class SyncedFiles(
     {
         HashSet<ulong> inodes = [.. _mapped];
         _mapped.Clear();
-        bool hasHidden = false;
+        bool hasHidden = HasHiddenWriter;
         var tree = new ProcessTree();
         tree.Read();
         foreach (int process in tree.Processes.Where(tree.IsDescendant))
@@ -187,11 +205,23 @@ internal sealed class SyncedFiles(
             inodes.UnionWith(ListMappable(process));
         }
 
+        if (hasHidden)
+        {
+            report(
+                "Graft can't inspect one of the application's processes, so syncs are slow: they search all replicated "
+                    + "directories for changes. Run all processes as the same user with --run-as, or give the "
+                    + "container the SYS_PTRACE capability."
+            );
+            foreach ((byte[] path, ulong inode) in _hidden.ListWritten())
+            {
+                inodes.Add(inode);
+                SendName(path);
+            }
+        }
+
         // A mapping may have been writable for a while, because mprotect isn't intercepted.
         inodes.UnionWith(
-            files
-                .All.Where(file => file.HasReadOnlyMapping || (hasHidden && (file.IsMapped || file.IsUntracked)))
-                .Select(static file => file.Identity.Number)
+            files.All.Where(static file => file.HasReadOnlyMapping).Select(static file => file.Identity.Number)
         );
         ReportInodes(inodes, ByteRange.StartingAt(0), isMapped: false);
     }
@@ -201,9 +231,7 @@ internal sealed class SyncedFiles(
         UntrackedWriter
             .List(process, isInRun: true, roots)
             .Where(writer =>
-                ProcessFolder.TryReadPosition(process, writer.Descriptor, out _, out int flags)
-                && (flags & Linux.ReadWrite) != 0
-                && MayBeReplicated(process, writer.Descriptor, writer.File)
+                IsMappable(process, writer.Descriptor) && MayBeReplicated(process, writer.Descriptor, writer.File)
             )
             .Select(static writer => writer.File.Identity.Number);
 

@@ -1,24 +1,30 @@
 namespace Graft.Supervisor;
 
-/// <summary>Selects the calls and processes that the <see cref="WriteStepper"/> must follow.</summary>
+/// <summary>Makes synchronous writes wait for replication, and refuses the calls that would prevent that.</summary>
 /// <remarks>Only an open can make a descriptor synchronous, because <c>F_SETFL</c> can't (BUGS in fcntl(2)).</remarks>
 /// <param name="listener">The source of the calls.</param>
 /// <param name="stops">Identifies the tracer.</param>
 /// <param name="stepper">Follows the writes.</param>
+/// <param name="untraced">Handles the writes that the stepper can't follow.</param>
 /// <param name="synced">Decides which files are replicated.</param>
 /// <param name="report">Receives the explanation when a write can't be followed.</param>
 internal sealed class SynchronousWrites(
     CallListener listener,
     ThreadStops stops,
     WriteStepper stepper,
+    UntracedWrites untraced,
     SyncedFiles synced,
     Action<string> report
 )
 {
     private const string Untraced =
-        "The application writes to a replicated file with O_SYNC or a similar flag, but Graft isn't tracing the "
-        + "application. Those writes return before they are replicated, so a failover can lose them. Allow ptrace "
-        + "for graft run, and remove GRAFT_RUN_TRACE=off.";
+        "A call of the application failed with \"Operation not supported\". It uses a file with O_SYNC or a similar "
+        + "flag, in a way that can wait for replication only if Graft traces the application. Allow ptrace for graft "
+        + "run and remove GRAFT_RUN_TRACE=off, or make the application use fsync.";
+    private const string Slowed =
+        "The application has sent an O_SYNC or O_DSYNC descriptor over a socket, or uses one in a process that Graft "
+        + "can't inspect. Graft now checks every system call, which slows down the application until it restarts. To "
+        + "avoid that, make the application use fsync.";
 
     private readonly CallerStatus _caller = new();
     private readonly CallerPath _path = new();
@@ -29,52 +35,78 @@ internal sealed class SynchronousWrites(
     /// <summary>Records an open of any file.</summary>
     internal void OnOpen(int flags) => _hasOpened |= (flags & Linux.Synchronous) != 0;
 
-    /// <summary>Returns true for a synchronous write that will arrive again, from a stepped thread.</summary>
-    internal bool TryRestart(in Notification call, in FileStatus status)
+    /// <summary>Returns true for a synchronous write that is held, has failed, or will arrive again.</summary>
+    /// <param name="call">Any call on a descriptor.</param>
+    /// <param name="status">The descriptor's status, if it can be examined.</param>
+    internal bool TryHandleWrite(in Notification call, FileStatus? status)
     {
-        if (
-            !(_hasOpened || (SystemCall)call.Number == SystemCall.WriteVectorAt2)
-            || stepper.IsStepped(call.Process)
-            || !WriteStepper.IsSynchronousWrite(call, out int descriptor)
-            || !synced.MayBeReplicated(call.Process, descriptor, status)
-        )
+        if (!(_hasOpened || (SystemCall)call.Number == SystemCall.WriteVectorAt2) || stepper.IsStepped(call.Process))
         {
             return false;
         }
 
-        bool isRestarted = stepper.TryStepCall(listener, call);
-        if (!isRestarted && listener.IsHeld(call.Id))
+        bool isSynchronous = WriteStepper.IsSynchronousWrite(call, out int descriptor);
+        bool mustWait = status is { } known
+            ? isSynchronous && synced.MayBeReplicated(call.Process, descriptor, known)
+            : (isSynchronous || (_hasOpened && TrackedDescriptors.ReportsAllWrites(descriptor)))
+                && ProcessFolder.IsHidden(call.Process);
+        if (
+            mustWait
+            && !stepper.TryStepCall(listener, call)
+            && !(status is { } file && untraced.TryHold(call, descriptor, file))
+        )
         {
-            report(Untraced);
+            Refuse(call);
         }
 
-        return isRestarted;
+        return mustWait;
     }
 
-    /// <summary>Records that a suspended call may create an untracked descriptor of a replicated file.</summary>
-    internal void OnUntracked(int thread, int flags)
+    /// <summary>Responds to a call that can copy descriptors to another process.</summary>
+    internal void Transfer(in Notification call)
     {
-        if ((flags & Linux.Synchronous) != 0)
+        bool isRefused =
+            _hasOpened
+            && (
+                (SystemCall)call.Number == SystemCall.GetDescriptor
+                    ? TryRefuseUntracked(call, Linux.Synchronous)
+                    : SendsSynchronous(call) && TryRefuseUnknown(call, Linux.Synchronous)
+            );
+        if (!isRefused)
         {
-            Step(thread, opener: thread);
+            listener.Continue(call.Id);
         }
     }
 
-    /// <summary>Records an open by an unreplicated path. Another path of the file may be replicated.</summary>
-    internal void OnOutsideOpen(int thread, CallerPath path, int flags)
+    /// <summary>Follows or refuses a call that may create an untracked descriptor of a replicated file.</summary>
+    internal bool TryRefuseUntracked(in Notification call, int flags) =>
+        (flags & Linux.Synchronous) != 0 && TryRefuse(call, call.Process, opener: call.Process);
+
+    /// <summary>Follows or refuses a call after which any process may have a descriptor with these flags.</summary>
+    internal bool TryRefuseUnknown(in Notification call, int flags)
     {
-        if ((flags & Linux.Synchronous) != 0 && synced.MayBeReplicated(thread, path.Real, path.Status))
+        bool isRefused = TryRefuseUntracked(call, flags);
+        if (!isRefused && (flags & Linux.Synchronous) != 0)
         {
-            Step(thread, opener: thread);
+            stepper.StepAll();
+            report(Slowed);
         }
+
+        return isRefused;
     }
 
-    /// <summary>Finds the synchronous writers of a file or directory that is about to get a replicated name.</summary>
-    internal void OnIncoming(FileIdentity file, ReadOnlySpan<byte> path)
+    /// <summary>Follows or refuses an open by an unreplicated path, if the file may have a replicated one.</summary>
+    internal bool TryRefuseOutsideOpen(in Notification call, CallerPath path, int flags) =>
+        (flags & Linux.Synchronous) != 0
+        && synced.MayBeReplicated(call.Process, path.Real, path.Status)
+        && TryRefuseUntracked(call, flags);
+
+    /// <summary>Follows the writers of a file or directory that gets a replicated name, or refuses the call.</summary>
+    internal bool TryRefuseIncoming(in Notification call, FileIdentity file, ReadOnlySpan<byte> path)
     {
         if (!_hasOpened)
         {
-            return;
+            return false;
         }
 
         byte[] prefix = [.. path, (byte)'/'];
@@ -82,11 +114,16 @@ internal sealed class SynchronousWrites(
         tree.Read();
         foreach (int process in tree.Processes.Where(tree.IsDescendant))
         {
-            if (WriteStepper.ListUntracked(process).Exists(descriptor => IsIncoming(process, descriptor)))
+            if (
+                WriteStepper.ListUntracked(process).Exists(descriptor => IsIncoming(process, descriptor))
+                && TryRefuse(call, process, opener: null)
+            )
             {
-                Step(process, opener: null);
+                return true;
             }
         }
+
+        return false;
 
         bool IsIncoming(int process, int descriptor) =>
             ProcessFolder.TryExamine(process, descriptor, out FileStatus open)
@@ -100,18 +137,38 @@ internal sealed class SynchronousWrites(
             );
     }
 
-    private void Step(int thread, int? opener)
+    private bool SendsSynchronous(Notification call) =>
+        ProcessFolder.IsHidden(call.Process)
+            ? _caller.TryRead(call.Process) && _caller.Tracer == stops.Tracer
+            : SentDescriptors
+                .List(call)
+                .Exists(descriptor =>
+                    WriteStepper.IsSynchronous(call.Process, descriptor)
+                    && ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
+                    && synced.MayBeReplicated(call.Process, descriptor, file)
+                );
+
+    // Steps a thread's process if it is traced.
+    private bool TryRefuse(in Notification call, int thread, int? opener)
     {
         if (!_caller.TryRead(thread))
         {
-            return;
+            return false;
         }
 
         if (_caller.Tracer == stops.Tracer)
         {
             stepper.StepProcess(_caller.Process, opener);
+            return false;
         }
-        else
+
+        Refuse(call);
+        return true;
+    }
+
+    private void Refuse(in Notification call)
+    {
+        if (listener.Finish(call.Id, Linux.NotSupported))
         {
             report(Untraced);
         }

@@ -19,6 +19,7 @@ internal sealed class WriteTracker : IDisposable
     private readonly Predicate<ulong> _isHeld;
     private readonly HeldSyncs _syncs;
     private readonly SynchronousWrites _synchronous;
+    private readonly UntracedWrites _untraced;
     private readonly WritePacer _pacer;
     private readonly PacedWrites _writes;
     private readonly ProgramPause _pause;
@@ -44,9 +45,10 @@ internal sealed class WriteTracker : IDisposable
         _files = new WrittenFiles(_running, roots, _watches);
         (_stepper, _isHeld) = (stepper, listener.IsHeld);
         _mounts = new RootMounts(roots);
-        _synced = new SyncedFiles(_files, databases, roots, _mounts, node);
+        _synced = new SyncedFiles(_files, databases, roots, _mounts, node, report);
         _syncs = new HeldSyncs(() => node.SendBarrier(BarrierKind.Sync), RespondToSync, TimeProvider.System);
-        _synchronous = new SynchronousWrites(listener, stops, stepper, _synced, report);
+        _untraced = new UntracedWrites(listener, _files, _syncs);
+        _synchronous = new SynchronousWrites(listener, stops, stepper, _untraced, _synced, report);
         _pacer = new WritePacer(() => node.SendBarrier(BarrierKind.Writers), TimeProvider.System);
         _writes = new PacedWrites(listener, _running, _pacer);
         _incoming = new IncomingFiles(roots, node);
@@ -61,7 +63,7 @@ internal sealed class WriteTracker : IDisposable
 
     /// <summary>How soon <see cref="Poll"/> must run.</summary>
     internal int PollMilliseconds =>
-        _pause.HasRequests ? 1
+        _pause.HasRequests || _untraced.HasWaiting ? 1
         : _watches.IsEmpty ? int.MaxValue
         : FileWatches.PollMilliseconds;
 
@@ -77,6 +79,11 @@ internal sealed class WriteTracker : IDisposable
         if (_pause.HasRequests)
         {
             _pause.Poll(_held.Concat(_syncs.Calls));
+        }
+
+        if (_untraced.HasWaiting && !_pause.IsPaused)
+        {
+            _untraced.Poll();
         }
 
         _syncs.Poll(_isHeld);
@@ -124,6 +131,12 @@ internal sealed class WriteTracker : IDisposable
     {
         Examined = null;
         _running.OnCall(call);
+        if ((SystemCall)call.Number is SystemCall.SendMessage or SystemCall.SendMessages or SystemCall.GetDescriptor)
+        {
+            _synchronous.Transfer(call);
+            return true;
+        }
+
         if (_pause.IsPaused)
         {
             _held.Enqueue(call);
@@ -172,15 +185,21 @@ internal sealed class WriteTracker : IDisposable
         return mustWait;
     }
 
-    /// <summary>Answers an open of an ordinary file with a tracked descriptor, or returns false.</summary>
+    /// <summary>Records an open by a process that can't be inspected. Returns true if the call has failed.</summary>
+    internal bool TryRefuseHiddenOpen(in Notification call, int flags)
+    {
+        _synced.HasHiddenWriter |= (flags & Linux.ReadWrite) != 0;
+        return _synchronous.TryRefuseUnknown(call, flags);
+    }
+
+    /// <summary>Completes an ordinary file's open with a tracked descriptor or an error, or returns false.</summary>
     internal bool TryOpen(in Notification call, CallerPath path, in OpenArguments open)
     {
         bool exists = path.Status.Kind == FileKind.Regular;
         bool isReplicated = _roots.IsReplicated(path.Real);
         if (!isReplicated && _files.Find(path.Status.Identity) is null)
         {
-            _synchronous.OnOutsideOpen(call.Process, path, open.Flags);
-            return false;
+            return _synchronous.TryRefuseOutsideOpen(call, path, open.Flags);
         }
 
         WrittenFile? file = exists ? _files.Get(path.Status) : null;
@@ -199,7 +218,10 @@ internal sealed class WriteTracker : IDisposable
             && DatabasePath.Split(path.Real, out _) != FileRole.Shared
                 ? _opener.OpenTracked(call, path, open, out opened)
                 : InstallOutcome.Declined;
-        if (outcome == InstallOutcome.Restarted)
+        if (
+            outcome == InstallOutcome.Restarted
+            || (outcome == InstallOutcome.Declined && _synchronous.TryRefuseUntracked(call, open.Flags))
+        )
         {
             return true;
         }
@@ -223,7 +245,6 @@ internal sealed class WriteTracker : IDisposable
             return true;
         }
 
-        _synchronous.OnUntracked(call.Process, open.Flags);
         file?.AddWriter(truncates ? 0 : open.Flags, isStreamAtEnd: false);
         if (file is { HasAppender: true })
         {
@@ -293,10 +314,6 @@ internal sealed class WriteTracker : IDisposable
     internal void OnRename(CallerPath from, CallerPath to)
     {
         OnReplace(to);
-        OnNewName(from.Status.Identity, from, to);
-
-        // RENAME_EXCHANGE also moves the target.
-        OnNewName(to.Status.Identity, to, from);
         if (_roots.IsReplicated(from.Real))
         {
             _running.Begin();
@@ -307,15 +324,14 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
-    /// <summary>Records that a file or directory gets a new name, by a link or a rename.</summary>
-    internal void OnNewName(FileIdentity file, CallerPath from, CallerPath to)
+    /// <summary>Records that a file or directory gets a new name, or refuses the link or rename.</summary>
+    internal bool TryRefuseNewName(in Notification call, FileIdentity file, CallerPath from, CallerPath to)
     {
         // Even a replicated directory can contain files that are excluded only under its old name.
         bool isDirectory = from.Status.Kind == FileKind.Directory;
-        if (_roots.IsReplicated(to.Real, isDirectory) && (isDirectory || !_roots.IsReplicated(from.Real)))
-        {
-            _synchronous.OnIncoming(file, from.Real);
-        }
+        return _roots.IsReplicated(to.Real, isDirectory)
+            && (isDirectory || !_roots.IsReplicated(from.Real))
+            && _synchronous.TryRefuseIncoming(call, file, from.Real);
     }
 
     // The kernel still executes a replicated sync, so that the application gets the errors of its own call and disk.
@@ -355,11 +371,11 @@ internal sealed class WriteTracker : IDisposable
         int descriptor = unchecked((int)argument);
         if (!ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus status))
         {
-            return false;
+            return _synchronous.TryHandleWrite(call, null);
         }
 
         Examined = (descriptor, status);
-        if (_synchronous.TryRestart(call, status))
+        if (_synchronous.TryHandleWrite(call, status))
         {
             return true;
         }
@@ -450,12 +466,15 @@ internal sealed class WriteTracker : IDisposable
     {
         bool hasTarget = (SystemCall)call.Number is SystemCall.Duplicate2 or SystemCall.Duplicate3;
         int target = hasTarget ? unchecked((int)call.Argument1) : -1;
-        switch (hasTarget ? InstallOutcome.Declined : _opener.DuplicateTracked(call, status.Identity))
+        ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
+        switch (hasTarget ? InstallOutcome.Declined : _opener.DuplicateTracked(call, status.Identity, flags))
         {
             case InstallOutcome.Installed:
                 file.Writers.OnDuplicate(descriptor, _opener.LastInstalled);
                 return true;
             case InstallOutcome.Restarted:
+            case InstallOutcome.Declined
+                when !TrackedDescriptors.ReportsAllWrites(target) && _synchronous.TryRefuseUntracked(call, flags):
                 return true;
         }
 
@@ -466,8 +485,6 @@ internal sealed class WriteTracker : IDisposable
 
         if (!TrackedDescriptors.ReportsAllWrites(target))
         {
-            ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
-            _synchronous.OnUntracked(call.Process, flags);
             file.AddWriter(flags, TrackedDescriptors.IsStream(target) && position >= status.Length);
             Watch(call.Process, descriptor, status, file);
             _running.Begin(file);

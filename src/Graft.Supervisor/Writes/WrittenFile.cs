@@ -8,7 +8,7 @@ internal sealed class WrittenFile(FileIdentity identity)
     private const int UnwatchedBytesMax = 64 << 10;
 
     // File timestamps come from a clock that advances at least 100 times per second (time(7)).
-    private const long TimestampErrorNs = 20_000_000;
+    internal const long TimestampErrorNs = 20_000_000;
 
     private int _runningCalls;
     private long _endedNs;

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Graft.Supervisor.Tests;
 
 /// <summary>Tests processes whose limits, user or visibility differ from the supervisor's.</summary>
@@ -78,10 +80,28 @@ public sealed class CallerTests : IDisposable
             [],
             "./hidden",
             "-c",
-            "import mmap, os; f = open('data/a', 'w+'); f.truncate(9); mmap.mmap(f.fileno(), 0).flush(); os.fsync(f)"
+            """
+            import mmap, os, sys
+            os.mkdir("data/d"); f = open("data/d/a", "w+"); f.truncate(9); m = mmap.mmap(f.fileno(), 0)
+            for line in sys.stdin:
+                m[0] += 1
+                try: eval(line); print(os.fstat(f.fileno()).st_ino, flush=True)
+                except OSError as error: print(error.errno, flush=True)
+            """
         );
+        string[] syncs = ["m.flush()", "os.fsync(f)", "os.write(os.open('data/b', os.O_CREAT | 1 | os.O_SYNC), b'x')"];
 
-        Assert.Equal((0, 2), (node.WaitForExit(), node.Barriers));
+        foreach (string line in syncs)
+        {
+            // The kernel doesn't execute a refused sync, so it leaves the mapped page writable.
+            node.IsRefusing = true;
+            Assert.Equal("5", node.Ask(line));
+            node.IsRefusing = false;
+            node.Synced.Clear();
+            Assert.Contains(ulong.Parse(node.Ask(line), CultureInfo.InvariantCulture), node.Synced);
+        }
+
+        Assert.Equal(6, node.Barriers);
     }
 
     [Fact]

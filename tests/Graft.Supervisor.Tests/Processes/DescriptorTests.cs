@@ -19,6 +19,7 @@ public sealed class DescriptorTests : IDisposable
     [InlineData("os.O_WRONLY", true)]
     [InlineData("os.O_WRONLY", false)]
     [InlineData("os.O_RDWR", true)]
+    [InlineData("os.O_RDWR", false)]
     public void An_open_never_replaces_a_descriptor_of_another_thread(string flags, bool isTracing)
     {
         _folder.IsTracing = isTracing;
@@ -136,6 +137,26 @@ public sealed class DescriptorTests : IDisposable
             assert all(os.path.sameopenfile(each, 0) for each in spares) and len(watched()) <= 10
             """
         );
+
+    [Fact]
+    public void Untraced_threads_reuse_their_numbers_and_fail_to_open_more()
+    {
+        _folder.IsTracing = false;
+        AssertSucceeds(
+            """
+            def commit(sql):
+                c = sqlite3.connect("data/a.db", timeout=300); c.executescript(sql); c.close()
+            resource.setrlimit(resource.RLIMIT_NOFILE, (100, 4096))
+            pool = Pool(1); pool.submit(commit, "create table t(a)").result()
+            for _ in range(2):
+                files = [libc.open(b"data/a.db", os.O_RDWR) for _ in range(400)]
+                assert 380 < files.index(-1) < 384
+                for each in files: libc.close(each)
+            if os.fork() == 0: commit("insert into t values(1)"); os._exit(0)
+            assert os.wait()[1] == 0 and resource.getrlimit(resource.RLIMIT_NOFILE) == (100, 4096)
+            """
+        );
+    }
 
     private void AssertSucceeds(string script)
     {

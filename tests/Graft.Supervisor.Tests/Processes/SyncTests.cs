@@ -6,7 +6,7 @@ public sealed class SyncTests : IDisposable
 {
     // Executes each line of input in a new process, and prints its outcome.
     private const string Interpreter = """
-        import ctypes, errno, mmap, resource, signal, sqlite3, subprocess, sys, threading
+        import ctypes, errno, mmap, resource, signal, socket, sqlite3, subprocess, sys, threading
         from concurrent.futures import ThreadPoolExecutor as Pool
         from os import *
         libc, L = ctypes.CDLL(None, use_errno=True), ctypes.c_long
@@ -17,7 +17,17 @@ public sealed class SyncTests : IDisposable
         def adopt(f): check(libc.linkat(-100, b"/proc/self/fd/%d" % f, -100, b"data/%d" % getpid(), 0x400)); return f
         def nameless(path): f = adopt(new(path)); unlink(path); return f
         def shell(line):
-            if b"Input/output" in subprocess.run(line, shell=True, capture_output=True).stderr: raise OSError(5, "")
+            errors = subprocess.run(line, shell=True, capture_output=True, text=True).stderr
+            for error in errno.EIO, errno.ENOTSUP:
+                if strerror(error) in errors: raise OSError(error, "")
+        def pass_and_write(flags):
+            a, b = socket.socketpair()
+            if fork() == 0:
+                a.close()
+                for f in socket.recv_fds(b, 1, 2)[1][1:]: libc.write(f, b"x", 1)
+                _exit(ctypes.get_errno())
+            socket.send_fds(a, [b"x"], [0, new("data/a", flags)])
+            if error := wait()[1] >> 8: raise OSError(error, "")
         environ["LC_ALL"] = "C"
         for line in sys.stdin:
             if fork() == 0:
@@ -61,6 +71,8 @@ public sealed class SyncTests : IDisposable
         "f = new('data/a', O_DSYNC); close(dup2(f, 9)); write(dup2(f, 9), b'x')",
         "shell('dd if=source of=data/a count=1 oflag=dsync')",
         "dup2(new('data/a', O_DSYNC), 0); shell('/bin/echo inherited >&0')",
+        // This must be last, because all later calls stop for the tracer.
+        "pass_and_write(O_DSYNC)",
     ];
 
     private readonly ProgramFolder _folder = new();
@@ -78,6 +90,38 @@ public sealed class SyncTests : IDisposable
             node.IsRefusing = false;
             Assert.Equal((line, "ok"), (line, node.Ask(line)));
         }
+    }
+
+    [Fact]
+    public void Without_tracing_no_request_for_durability_succeeds_before_its_barrier()
+    {
+        _folder.IsTracing = false;
+        using NodeDouble node = Start();
+        node.IsRefusing = true;
+
+        Assert.All(Replicated, line => Assert.Matches("^(EIO|ENOTSUP)$", node.Ask(line)));
+
+        node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("O_SYNC", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Untraced_synchronous_writes_precede_their_barriers_and_can_share_a_position()
+    {
+        _folder.IsTracing = false;
+        using NodeDouble node = Start();
+        string path = Path.Join(_folder.Folder, "data/a");
+        node.HoldBarriers(true);
+
+        node.Type(
+            "p = Pool(3); f = p.submit(open, 'data/a', O_CREAT | O_WRONLY | O_SYNC).result(); "
+                + "list(p.map(write, [f] * 10, [b'%d' % n for n in range(10)]))"
+        );
+        node.WaitFor(() => node.HeldBarriers > 0 || node.Output.Length > 0);
+
+        Assert.Equal((1, ""), (new FileInfo(path).Length, node.Output));
+        node.HoldBarriers(false);
+        node.WaitFor(() => node.Output == "ok\n");
+        Assert.Equal("0123456789", string.Concat(File.ReadAllText(path).Order()));
     }
 
     [Fact]
@@ -120,6 +164,7 @@ public sealed class SyncTests : IDisposable
         string[] lines =
         [
             "fsync(new('other')); fsync(new('data/a.log')); fsync(open('.', O_RDONLY))",
+            "pass_and_write(0)",
             "check(libc.syncfs(open('/proc', O_RDONLY)))",
             "mkdir('data/cache'); fsync(open('data/cache', O_RDONLY))",
             "mmap.mmap(new('other'), 0).flush(); mmap.mmap(-1, 1).flush()",
@@ -160,6 +205,19 @@ public sealed class SyncTests : IDisposable
 
         Assert.Equal((1, 0), (node.Barriers, node.Synced.Count));
         Assert.DoesNotContain((HintKind.Synced, "data/a"), node.Hints);
+    }
+
+    [Fact]
+    public void A_sync_reports_a_file_that_was_mapped_through_a_received_descriptor()
+    {
+        using NodeDouble node = Start();
+
+        node.Ask(
+            "a, b = socket.socketpair(); socket.send_fds(a, [b'x'], [new('data/a', O_EXCL)]); "
+                + "f = socket.recv_fds(b, 1, 1)[1][0]; mmap.mmap(f, 0)[0] = 1; fsync(f)"
+        );
+
+        Assert.NotEmpty(node.Synced);
     }
 
     [Fact]
