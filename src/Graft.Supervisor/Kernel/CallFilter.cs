@@ -218,9 +218,7 @@ internal sealed unsafe class CallFilter
         If((uint)SystemCall.FlushRange, Notify);
         If((uint)SystemCall.LandlockRestrict, Notify);
 
-        // These calls can give a synchronous descriptor a number whose writes aren't intercepted.
-        If((uint)SystemCall.SendMessage, Notify);
-        If((uint)SystemCall.SendMessages, Notify);
+        // This call can give a synchronous descriptor a number whose writes aren't intercepted.
         If((uint)SystemCall.GetDescriptor, Notify);
         Before(SystemCall.WriteVectorAt2, () =>
         {

@@ -76,7 +76,8 @@ internal sealed class CallInjector(ThreadStops stops)
             return;
         }
 
-        Tracee.Write(thread, running.Original with { Result = running.Injection.Result });
+        Registers ended = running.Original with { Result = running.Injection.Result };
+        Tracee.Write(thread, running.Injection.PrecedesCall ? ended.Repeat() : ended);
         Tracee.ExchangeSignalMask(thread, running.SignalMask);
         Forget(thread);
     }

@@ -6,6 +6,9 @@ internal abstract class Injection
     /// <summary>The result of the latest call. The application receives the final value.</summary>
     internal long Result { get; set; }
 
+    /// <summary>Whether the thread repeats its own call afterwards, instead of receiving a result.</summary>
+    internal virtual bool PrecedesCall => false;
+
     /// <summary>Yields each call after the previous one has returned. Runs on the tracer's thread.</summary>
     /// <param name="original">The registers of the application's own call.</param>
     internal abstract IEnumerable<Registers> ListCalls(Registers original);

@@ -73,5 +73,14 @@ internal struct Registers
         return next;
     }
 
+    /// <summary>Returns the registers with which a call that hasn't begun fails with an errno value.</summary>
+    internal readonly Registers Skip(long error)
+    {
+        Registers next = this;
+        next[NumberIndex] = -1;
+        next[ResultIndex] = -error;
+        return next;
+    }
+
     private readonly ulong Argument(int index) => unchecked((ulong)this[ArgumentIndexes[index]]);
 }

@@ -22,9 +22,6 @@ internal sealed unsafe class SignalTracer(
     WriteStepper stepper
 )
 {
-    // MSG_DONTWAIT.
-    private const ulong DoNotWait = 0x40;
-
     private readonly CallerPath _path = new();
 
     private enum TraceEvent
@@ -34,6 +31,7 @@ internal sealed unsafe class SignalTracer(
         VirtualFork = 2,
         Clone = 3,
         Execute = 4,
+        Filter = 7,
         Stop = 128,
     }
 
@@ -72,6 +70,9 @@ internal sealed unsafe class SignalTracer(
                     injector.OnClone(registers.ToCall(thread));
                 }
 
+                break;
+            case TraceEvent.Filter when Tracee.TryReadCall(thread, out Registers filtered):
+                OnFilterStop(thread, filtered);
                 break;
             case TraceEvent.Execute:
                 // The caller has taken the ID of the main thread, whose exit isn't reported (ptrace(2)).
@@ -135,6 +136,19 @@ internal sealed unsafe class SignalTracer(
         return hasRoom;
     }
 
+    private void OnFilterStop(int thread, in Registers registers)
+    {
+        if (Tracee.ReadEventMessage(thread) == SendFilter.Mark)
+        {
+            stepper.OnSending(registers.ToCall(thread));
+        }
+        else
+        {
+            // The application's own filter has asked for a tracer. Without one, the call fails (seccomp(2)).
+            Tracee.Write(thread, registers.Skip(Linux.NoSystemCall));
+        }
+    }
+
     private void OnCallStop(int thread)
     {
         // PTRACE_EVENTMSG_SYSCALL_EXIT.
@@ -190,8 +204,6 @@ internal sealed unsafe class SignalTracer(
             or SystemCall.WriteVectorAt2
             or SystemCall.SendFile
             or SystemCall.Control => CanBlock(call.Process, call.Argument0),
-            SystemCall.SendMessage => (call.Argument2 & DoNotWait) == 0 && CanBlock(call.Process, call.Argument0),
-            SystemCall.SendMessages => (call.Argument3 & DoNotWait) == 0 && CanBlock(call.Process, call.Argument0),
             SystemCall.Splice => CanBlock(call.Process, call.Argument0) || CanBlock(call.Process, call.Argument2),
             _ => false,
         };

@@ -13,6 +13,7 @@ internal enum SystemCall
     Poll = 7,
     Seek = 8,
     Map = 9,
+    Unmap = 11,
     SignalAction = 13,
     SignalMask = 14,
     Control = 16,

@@ -13,6 +13,7 @@ internal sealed class ThreadStops(Action stopped)
     internal const int Signal = 19;
 
     private readonly object _lock = new();
+    private readonly Lock _statusGate = new();
     private readonly CallerStatus _status = new();
     private bool _isHolding;
 
@@ -26,10 +27,15 @@ internal sealed class ThreadStops(Action stopped)
     internal ConcurrentQueue<(int Thread, int Descriptor)> InterruptedCloses { get; } = [];
 
     /// <summary>Asks a thread to stop. Returns false if the supervisor isn't tracing the thread.</summary>
-    internal bool TryRequest(int thread) =>
-        _status.TryRead(thread)
-        && _status.Tracer == Tracer
-        && Linux.Call(SystemCall.KillThread, _status.Process, thread, Signal) == 0;
+    internal bool TryRequest(int thread)
+    {
+        lock (_statusGate)
+        {
+            return _status.TryRead(thread)
+                && _status.Tracer == Tracer
+                && Linux.Call(SystemCall.KillThread, _status.Process, thread, Signal) == 0;
+        }
+    }
 
     /// <summary>Makes a thread stop, and then repeat its suspended call. Returns false if it isn't traced.</summary>
     internal bool TryRestart(CallListener listener, in Notification call)

@@ -5,6 +5,7 @@ internal static unsafe class Tracee
 {
     private enum Request
     {
+        WriteWord = 5,
         Continue = 7,
         GetRegisters = 12,
         SetRegisters = 13,
@@ -23,8 +24,8 @@ internal static unsafe class Tracee
     /// </summary>
     internal static int Attach(int process)
     {
-        // PTRACE_O_TRACESYSGOOD, TRACEFORK, TRACEVFORK, TRACECLONE and TRACEEXEC; PTRACE_O_EXITKILL.
-        const int Events = 0x1F;
+        // PTRACE_O_TRACESYSGOOD, TRACEFORK, TRACEVFORK, TRACECLONE, TRACEEXEC and TRACESECCOMP; PTRACE_O_EXITKILL.
+        const int Events = 0x9F;
         const int KillOnExit = 0x100000;
         return Trace(Request.Seize, process, 0, Events | KillOnExit) ? 0 : Linux.Error;
     }
@@ -66,6 +67,13 @@ internal static unsafe class Tracee
 
     internal static void Write(int thread, Registers registers) =>
         Trace(Request.SetRegisters, thread, 0, (nint)(&registers));
+
+    internal static bool TryWriteMemory(int thread, long address, long[] words) =>
+        words
+            .Index()
+            .All(word =>
+                Trace(Request.WriteWord, thread, (nint)address + (word.Index * sizeof(long)), (nint)word.Item)
+            );
 
     internal static int ReadEventMessage(int thread)
     {

@@ -33,6 +33,10 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         AllCalls,
     }
 
+    internal SendFilter Sends { get; } = new(injector);
+
+    internal bool StepsAll => _stepsAll;
+
     /// <summary>Returns whether a call writes with O_SYNC, O_DSYNC, RWF_SYNC or RWF_DSYNC.</summary>
     internal static bool IsSynchronousWrite(in Notification call, out int descriptor)
     {
@@ -105,19 +109,37 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     /// <summary>Steps every process for the rest of the run.</summary>
     internal void StepAll()
     {
-        if (_stepsAll)
+        lock (_gate)
         {
-            return;
+            if (_stepsAll)
+            {
+                return;
+            }
+
+            // A process that the search misses is new, and finds these flags at its first stop.
+            (_stepsAll, _hasSteppedProcess) = (true, true);
+            var tree = new ProcessTree();
+            tree.Read();
+            foreach (int process in tree.Processes.Where(tree.IsDescendant))
+            {
+                StepProcess(process, opener: null);
+            }
+        }
+    }
+
+    /// <summary>Steps every possible receiver if a call is about to send a synchronous descriptor.</summary>
+    internal void OnSending(Notification call)
+    {
+        // An unreplicated file counts too, because it can be renamed while no process has the descriptor.
+        if (ProcessFolder.IsHidden(call.Process) || SentDescriptors.List(call).Exists(IsSynchronousFile))
+        {
+            StepAll();
         }
 
-        // A process that the search misses is new, and finds these flags at its first stop.
-        (_stepsAll, _hasSteppedProcess) = (true, true);
-        var tree = new ProcessTree();
-        tree.Read();
-        foreach (int process in tree.Processes.Where(tree.IsDescendant))
-        {
-            StepProcess(process, opener: null);
-        }
+        bool IsSynchronousFile(int descriptor) =>
+            IsSynchronous(call.Process, descriptor)
+            && ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
+            && file.Kind == FileKind.Regular;
     }
 
     /// <summary>Begins to step a thread that has stopped for a signal or an event, if that is needed.</summary>
@@ -179,9 +201,10 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         _processes.TryRemove(thread, out _);
         _opening.TryRemove(thread, out _);
         _owners.Remove(thread);
+        Sends.Forget(thread);
     }
 
-    internal static bool IsSynchronous(int thread, int descriptor) =>
+    private static bool IsSynchronous(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.Synchronous) != 0;
 
     // No thread can duplicate and close a descriptor during the search, because it would stop between those calls.

@@ -31,9 +31,24 @@ internal sealed class SynchronousWrites(
 
     // Most applications never open a synchronous descriptor, and needn't pay for any check.
     private bool _hasOpened;
+    private bool _hasWarned;
 
-    /// <summary>Records an open of any file.</summary>
-    internal void OnOpen(int flags) => _hasOpened |= (flags & Linux.Synchronous) != 0;
+    /// <summary>Records an open of any file. Returns true if the call will arrive again.</summary>
+    internal bool TryRestartOpen(in Notification call)
+    {
+        bool isSynchronous = (OpenArguments.Read(call).Flags & Linux.Synchronous) != 0;
+        _hasOpened |= isSynchronous;
+        return isSynchronous && stepper.Sends.TryInstall(listener, call);
+    }
+
+    internal void WarnIfSlowed()
+    {
+        if (stepper.StepsAll && !_hasWarned)
+        {
+            _hasWarned = true;
+            report(Slowed);
+        }
+    }
 
     /// <summary>Returns true for a synchronous write that is held, has failed, or will arrive again.</summary>
     /// <param name="call">Any call on a descriptor.</param>
@@ -62,17 +77,10 @@ internal sealed class SynchronousWrites(
         return mustWait;
     }
 
-    /// <summary>Responds to a call that can copy descriptors to another process.</summary>
+    /// <summary>Responds to <c>pidfd_getfd</c>, which copies a descriptor from another process.</summary>
     internal void Transfer(in Notification call)
     {
-        bool isRefused =
-            _hasOpened
-            && (
-                (SystemCall)call.Number == SystemCall.GetDescriptor
-                    ? TryRefuseUntracked(call, Linux.Synchronous)
-                    : SendsSynchronous(call) && TryRefuseUnknown(call, Linux.Synchronous)
-            );
-        if (!isRefused)
+        if (!(_hasOpened && TryRefuseUntracked(call, Linux.Synchronous)))
         {
             listener.Continue(call.Id);
         }
@@ -89,7 +97,6 @@ internal sealed class SynchronousWrites(
         if (!isRefused && (flags & Linux.Synchronous) != 0)
         {
             stepper.StepAll();
-            report(Slowed);
         }
 
         return isRefused;
@@ -136,17 +143,6 @@ internal sealed class SynchronousWrites(
                 )
             );
     }
-
-    private bool SendsSynchronous(Notification call) =>
-        ProcessFolder.IsHidden(call.Process)
-            ? _caller.TryRead(call.Process) && _caller.Tracer == stops.Tracer
-            : SentDescriptors
-                .List(call)
-                .Exists(descriptor =>
-                    WriteStepper.IsSynchronous(call.Process, descriptor)
-                    && ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
-                    && synced.MayBeReplicated(call.Process, descriptor, file)
-                );
 
     // Steps a thread's process if it is traced.
     private bool TryRefuse(in Notification call, int thread, int? opener)

@@ -88,6 +88,7 @@ internal sealed class WriteTracker : IDisposable
 
         _syncs.Poll(_isHeld);
         _watches.Poll();
+        _synchronous.WarnIfSlowed();
     }
 
     /// <summary>Handles a message from the node.</summary>
@@ -131,7 +132,7 @@ internal sealed class WriteTracker : IDisposable
     {
         Examined = null;
         _running.OnCall(call);
-        if ((SystemCall)call.Number is SystemCall.SendMessage or SystemCall.SendMessages or SystemCall.GetDescriptor)
+        if ((SystemCall)call.Number == SystemCall.GetDescriptor)
         {
             _synchronous.Transfer(call);
             return true;
@@ -157,8 +158,7 @@ internal sealed class WriteTracker : IDisposable
             case SystemCall.FileTruncate or SystemCall.Allocate:
                 return TryHandleFile(call, call.Argument0);
             case SystemCall.Open or SystemCall.OpenAt or SystemCall.OpenAt2:
-                _synchronous.OnOpen(OpenArguments.Read(call).Flags);
-                return false;
+                return _synchronous.TryRestartOpen(call);
             case SystemCall.LandlockRestrict:
                 _hasSandbox = true;
                 return false;

@@ -99,7 +99,8 @@ public sealed class SyncTests : IDisposable
         using NodeDouble node = Start();
         node.IsRefusing = true;
 
-        Assert.All(Replicated, line => Assert.Matches("^(EIO|ENOTSUP)$", node.Ask(line)));
+        // Only the tracer can detect a passed descriptor.
+        Assert.All(Replicated[..^1], line => Assert.Matches("^(EIO|ENOTSUP)$", node.Ask(line)));
 
         node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("O_SYNC", StringComparison.Ordinal)));
     }
@@ -241,6 +242,52 @@ public sealed class SyncTests : IDisposable
         string outcome = node.Ask(
             "close(dup2(new('data/a', O_DSYNC), 9)); [getppid() for _ in range(5000)]; "
                 + "assert resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw < 2500"
+        );
+
+        Assert.Equal("ok", outcome);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_process_without_a_synchronous_descriptor_sends_messages_without_waiting(bool isTracing)
+    {
+        _folder.IsTracing = isTracing;
+        using NodeDouble node = Start();
+        node.Ask("new('data/a', O_DSYNC)");
+
+        string outcome = node.Ask(
+            "a, b = socket.socketpair(); [(a.sendmsg([b'x']), b.recv(1)) for _ in range(5000)]; "
+                + "assert resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw < 1000"
+        );
+
+        Assert.Equal("ok", outcome);
+    }
+
+    [Fact]
+    public void A_synchronous_write_waits_if_its_file_became_replicated_while_the_descriptor_was_in_a_socket()
+    {
+        using NodeDouble node = Start();
+        node.IsRefusing = true;
+
+        string outcome = node.Ask(
+            "a, b = socket.socketpair(); f = Pool().submit(new, 'draft', O_DSYNC).result(); "
+                + "socket.send_fds(a, [b'x'], [f]); close(f); rename('draft', 'data/a'); "
+                + "write(socket.recv_fds(b, 1, 1)[1][0], b'x')"
+        );
+
+        Assert.Equal("EIO", outcome);
+        node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("O_SYNC", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Signals_do_not_interrupt_the_messages_of_a_process_with_a_synchronous_descriptor()
+    {
+        using NodeDouble node = Start();
+
+        string outcome = node.Ask(
+            "signal.signal(signal.SIGALRM, lambda *_: 0); signal.setitimer(0, 0.001, 0.001); new('data/a', O_DSYNC); "
+                + "a, b = socket.socketpair(); [check(libc.sendmsg(a.fileno(), bytes(56), 0)) for _ in range(1000)]"
         );
 
         Assert.Equal("ok", outcome);
