@@ -3,6 +3,9 @@ using Graft.DatabasePages;
 
 namespace Graft.Programs.Tests;
 
+/// <summary>These tests run alone, because all connections of a process share one read-ahead budget.</summary>
+[CollectionDefinition(nameof(BarrierStreamTests), DisableParallelization = true)]
+[Collection(nameof(BarrierStreamTests))]
 public sealed class BarrierStreamTests : IDisposable
 {
     private const string Ok = "HTTP/1.1 200 OK\r\n";
