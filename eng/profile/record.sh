@@ -41,6 +41,23 @@ start_node second -c "$recorded"
 second=$address
 start_node third -c "$recorded"
 
+# run_transactions BEGIN CLIENTS
+# The queries make the shell send each statement separately, as an ORM does.
+run_transactions() {
+  local client clients=()
+  for client in $(seq "$2"); do
+    for _ in {1..150}; do
+      echo "$1; SELECT text FROM recorded WHERE id = $client;"
+      echo "UPDATE recorded SET text = length(text) + 1 WHERE id = $client; SELECT 1;"
+      echo "INSERT INTO recorded(text) VALUES ('history'); SELECT 1; COMMIT;"
+    done | "${graft[@]}" sql --timeout 60s -c "$recorded" >/dev/null &
+    clients+=($!)
+  done
+  for client in "${clients[@]}"; do
+    wait "$client"
+  done
+}
+
 load() {
   for workload in write read mixed; do
     "${graft[@]}" bench --workload "$workload" --clients 8 --duration 5s --timeout 60s -c "$recorded" >"$work/bench"
@@ -52,6 +69,11 @@ load() {
 
 "${graft[@]}" command "CREATE TABLE recorded(id INTEGER PRIMARY KEY, text TEXT)" -c "$recorded"
 load
+run_transactions "BEGIN IMMEDIATE" 6
+run_transactions "BEGIN CONCURRENT" 4
+run_transactions BEGIN 1
+{ echo .consistency lease && seq -f "SELECT * FROM recorded WHERE id = %g;" 3000; } |
+  "${graft[@]}" sql -c "$recorded" >/dev/null
 "${graft[@]}" leader "$second" -c "$recorded"
 load
 
