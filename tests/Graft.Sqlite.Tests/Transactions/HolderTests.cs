@@ -177,6 +177,10 @@ public sealed class HolderTests
                 {
                     Assert.Equal($"{i}", await RunAsync(holder, Insert));
                     await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, i * Limit);
+                    var webhook = new Webhook($"hook{i}", $"{i}", "http://localhost", [], "secret");
+                    byte[] command = WebhookCodec.Encode(new WebhookChange.Put(webhook));
+                    WriteResult saved = await at("a").Group.WriteAsync(command, default, CancellationToken.None);
+                    Assert.Null(SqlWire.DecodeAnswer(saved.Answer).FirstFailure);
                     Assert.Equal("0", await QueryAsync(at("b"), "SELECT count(*) FROM item"));
                 }
 
