@@ -68,7 +68,7 @@ internal sealed class SendFilter(CallInjector injector)
             const int AllThreads = 1;
             owner._attempted[thread] = true;
 
-            // The stack of a goroutine may have no room for the program.
+            // The stack of a goroutine may be too small for the program.
             yield return original.Call(SystemCall.Map, 0, PageBytes, ReadWrite, PrivateAnonymous, -1, 0);
             long page = Result;
             if (page < 0)
