@@ -229,7 +229,7 @@ public sealed record NodeVitals
     /// <summary>The size of the database files, in bytes.</summary>
     public long? DatabaseBytes { get; init; }
 
-    /// <summary>The size of the log files, in bytes.</summary>
+    /// <summary>The size of the log, in bytes. Nodes up to 0.4.0 include preallocated space.</summary>
     public long? LogBytes { get; init; }
 
     /// <summary>The period over which <see cref="Commits"/> and the latencies were measured.</summary>

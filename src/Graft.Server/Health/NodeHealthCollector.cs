@@ -159,6 +159,7 @@ internal sealed class NodeHealthCollector : IDisposable
             FullCopies = status.CopyShortage?.Copies,
             CertificateExpires = _cluster.Node.CertificateExpires,
             AddressConflict = _cluster.Node.AddressConflict,
+            LogBytes = _cluster.Node.Runtime.LogBytes,
             OtherCluster = _cluster.OtherCluster,
             IsWitness = status.Membership.Find(status.Node) is { IsWitness: true },
             WriteLockYields = Database.Machine?.Transactions.WriteLock?.Status.Yields,
@@ -232,7 +233,6 @@ internal sealed class NodeHealthCollector : IDisposable
                 DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), file =>
                     IsOfDatabase(file, vitals.ReplicatesEffects == true)
                 ),
-                LogBytes = SizeOf(Path.Combine(directory, "log"), static _ => true),
             };
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -33,6 +33,9 @@ public sealed partial class WriteAheadLog
     /// <summary>The size of the segments and spares, in bytes. May be stale on other threads.</summary>
     public long DiskBytes => (_segments.Count + _spares.Count) * _options.SegmentBytes;
 
+    /// <summary>The size without preallocated space, in bytes. May be stale on other threads.</summary>
+    public long UsedBytes => (Math.Max(0, _segments.Count - 1) * _options.SegmentBytes) + _position;
+
     /// <summary>The size of a segment, in bytes.</summary>
     public long SegmentBytes => _options.SegmentBytes;
 

@@ -65,6 +65,8 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     internal Incarnation Incarnation => _log.Incarnation;
 
+    internal long LogBytes => _log.UsedBytes;
+
     /// <summary>A nonzero number that distinguishes this start of the node from others.</summary>
     internal ulong StartNumber => new SeededRandom(_seams.Seed ^ StartSalt).NextUInt64() | 1;
 

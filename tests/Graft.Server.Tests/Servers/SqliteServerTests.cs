@@ -764,6 +764,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
                     ],
                     name => Assert.True(before[name]!.GetValue<double>() > 0, name)
                 );
+                Assert.InRange((long)before["log_size"]!, 1, 1 << 20);
                 Assert.Null(before["last_backup"]);
                 await first.Client.GetAsync("/db/backup?fmt=sql");
                 Assert.Null((await VitalsAsync(first))["last_backup"]);
