@@ -36,8 +36,8 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         // The read also ensures that the copy of the current database includes all acknowledged writes.
         SqlRead read = await database.QueryAsync(
             new SqlQuery([
-                new SqlStatement("SELECT page_count * 4096 FROM temp.pragma_page_count"),
-                new SqlStatement("PRAGMA foreign_keys"),
+                new SqlStatement(StatementTimes.ConsolePrefix + "SELECT page_count * 4096 FROM temp.pragma_page_count"),
+                new SqlStatement(StatementTimes.ConsolePrefix + "PRAGMA foreign_keys"),
             ]),
             static () => 4096,
             ReadConsistency.Linearizable,
@@ -124,7 +124,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         };
         MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
         var later = new HistoryReplay(replay, history, cluster.Group.Members.Epoch, TimeProvider.System);
-        var probe = new SqlQuery([new SqlStatement("SELECT 1")]);
+        var probe = new SqlQuery([new SqlStatement(StatementTimes.ConsolePrefix + "SELECT 1")]);
         string? exclusion = await later.FindExclusionAsync(async consistency =>
             await database.QueryAsync(probe, static () => 4096, consistency, ReadTimeout, cancellation)
         );

@@ -125,7 +125,9 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
         string? user
     )
     {
-        var query = new SqlQuery(statements)
+        var query = new SqlQuery([
+            .. statements.Select(static each => each with { Sql = StatementTimes.ConsolePrefix + each.Sql }),
+        ])
         {
             User = user,
             Asker = exchange.Asker,

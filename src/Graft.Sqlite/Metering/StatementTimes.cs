@@ -12,11 +12,16 @@ namespace Graft.Sqlite;
 /// <param name="schedule">Schedules background work. The default is the thread pool.</param>
 internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule = null)
 {
+    /// <summary>Starts the statements that the web console generates, which aren't recorded.</summary>
+    internal const string ConsolePrefix = "/* console */ ";
+
     private const int TextBytesMax = 4096;
     private const int TextsMax = 4096;
     private const int CostsMax = 500;
     private const int WaitingMax = 500;
     private const int ProcessThreshold = WaitingMax / 5;
+
+    private static readonly byte[] ConsolePrefixBytes = Encoding.UTF8.GetBytes(ConsolePrefix);
 
     private readonly Lock _gate = new();
 
@@ -35,6 +40,11 @@ internal sealed class StatementTimes(TimeProvider time, Action<Action>? schedule
     /// <summary>Records an execution that has just finished.</summary>
     internal void Record(ReadOnlySpan<byte> sql, long began, long rows, bool isWrite)
     {
+        if (!isWrite && sql.StartsWith(ConsolePrefixBytes))
+        {
+            return;
+        }
+
         TimeSpan elapsed = time.GetElapsedTime(began);
         ReadOnlySpan<byte> text = sql.Length > TextBytesMax ? sql[..TextBytesMax] : sql;
         (uint, int) key = (Crc32C.Of(text), sql.Length);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { textOf } from '../../../src/Graft.Console/Assets/pages/timeline.js';
 import { ceiling, line, thin } from '../../../src/Graft.Console/Assets/parts/chart.js';
+import { connections } from '../../../src/Graft.Console/Assets/parts/connect.js';
 import { firstSince, matches, merge } from '../../../src/Graft.Console/Assets/parts/entries.js';
 import { verdict } from '../../../src/Graft.Console/Assets/parts/health.js';
 import { Pace, progressOf } from '../../../src/Graft.Console/Assets/parts/joining.js';
@@ -187,4 +189,28 @@ test("The lag of a node includes its lag in the application's data", () => {
 
   assert.equal(lagOf({ ...node, id: 'n1' }, picture), 3001);
   assert.equal(lagOf({ ...node, id: 'n2' }, picture), 3001);
+});
+
+test('HTTP clients connect through the proxy, and .NET clients to the nodes that store data', () => {
+  const nodes = [
+    { address: 'a:1', role: 'voter' },
+    { address: 'b:1', role: 'witness' },
+    { address: 'c:1', role: 'learner' },
+  ];
+  const page = 'https://ann:secret@example.com/graft/ui/?secret#/secret';
+
+  assert.deepEqual(connections(nodes, { page, usesTls: true, needsLogin: true }), [
+    ['.NET', 'Host=a:1,c:1;TLS=True;Token=TOKEN'],
+    ['libSQL', 'https://example.com/graft/'],
+    ['HTTP', `curl -H 'Authorization: Bearer TOKEN' -d '["SELECT 1"]' 'https://example.com/graft/db/query'`],
+  ]);
+});
+
+test('A membership change lists the members by name', () => {
+  const text = 'n1: the members are now n1:voter (old voter), b:1:voter, c:1:joining (membership change at index 9).';
+
+  assert.equal(
+    textOf({ kind: 'members', text }, [{ address: 'b:1', name: 'n2' }]),
+    'The members are changing to n1, n2, c:1 (joining).',
+  );
 });

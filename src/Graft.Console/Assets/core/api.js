@@ -9,6 +9,9 @@
  * `body`: strings and files are sent as is, anything else as JSON. `timeout`: in ms, 15 s by default; 0 for none.
  */
 
+/** Starts the queries that the console generates, so that the node leaves them out of its statement statistics. */
+export const consolePrefix = '/* console */ ';
+
 /** A failed request. `status` is 0 if no response arrived. */
 export class ApiError extends Error {
   /** @param {string} message @param {number} status @param {Headers} [headers] */
@@ -158,7 +161,7 @@ export function chooseDatabase(name) {
  */
 export function address(path, query = {}) {
   const isOfData = /^\/(db\/|api\/v1\/(schema|plan)$)/.test(path);
-  const parts = Object.entries({ database: isOfData ? chosenDatabase() : null, ...query })
+  const parts = Object.entries(/** @type {Query} */ ({ database: isOfData ? chosenDatabase() : null, ...query }))
     .filter(([, value]) => value !== undefined && value !== null && value !== false)
     .map(
       ([name, value]) => encodeURIComponent(name) + (value === true ? '' : `=${encodeURIComponent(String(value))}`),

@@ -5,7 +5,8 @@
 /**
  * @typedef {{ tag: string, key: any, props: Props, children: Node_[], dom: any, cleans: boolean }} Node_
  * @typedef {Record<string, any>} Props
- * @typedef {Node_ | string | number | boolean | null | undefined | Child[]} Child
+ * @typedef {Node_ | string | number | boolean | null | undefined | Children} Child
+ * @typedef {{ [index: number]: Child } & any[]} Children JSDoc doesn't allow `Child[]` in its own definition.
  */
 
 const svgSpace = 'http://www.w3.org/2000/svg';

@@ -1,7 +1,7 @@
 // @ts-check
 // The schema for dialogs that show what an action will delete.
 
-import { get, post } from './api.js';
+import { consolePrefix, get, post } from './api.js';
 
 /**
  * Fetches a schema that includes every acknowledged write. Requires a quorum.
@@ -9,6 +9,6 @@ import { get, post } from './api.js';
  */
 export async function fetchCurrentSchema() {
   // The node reads the schema from its local data, so make it catch up first.
-  await post('/db/query', ['SELECT 1'], { query: { level: 'linearizable' } });
+  await post('/db/query', [`${consolePrefix}SELECT 1`], { query: { level: 'linearizable' } });
   return get('/api/v1/schema', { timeout: 30_000 });
 }

@@ -5,7 +5,7 @@ import { ApiError, call, get, sentence } from '../core/api.js';
 import { command, failure, heading, notice, panel, table } from '../core/blocks.js';
 import { h } from '../core/dom.js';
 import { clock } from '../core/format.js';
-import { has } from '../core/live.js';
+import { has, servingNode } from '../core/live.js';
 import { literalOf } from '../sql/values.js';
 
 /**
@@ -16,6 +16,7 @@ import { literalOf } from '../sql/values.js';
  * @typedef {{ name: string, state: string, url: string, copying?: boolean, error: string | null }} Webhook
  */
 
+const off = 'Row changes are off. Turn them on with this command:';
 const shownMax = 200;
 const valueMax = 120;
 
@@ -89,7 +90,7 @@ export default function changes(page) {
     while (!signal.aborted) {
       try {
         if ((await get('/status', { query: { key: 'store.sqlite3.changes' }, signal })) === false) {
-          throw new Error("Row changes are off. Turn them on with 'graft configuration set changes=on'.");
+          throw new Error(off);
         }
 
         const response = await call('GET', '/api/v1/changes', { query: { table: filter || null, from }, signal });
@@ -147,6 +148,10 @@ export default function changes(page) {
     render() {
       /** @type {Webhook[]} */
       const hooks = webhooks.data?.webhooks ?? [];
+      if (problem === off && hooks.length === 0) {
+        return [heading('Row changes'), offNotice()];
+      }
+
       const suggestion = /'(graft [^']+)'/.exec(problem)?.[1];
       return [
         heading('Row changes', h('button', { type: 'button', onclick: togglePause }, paused ? 'Resume' : 'Pause')),
@@ -163,7 +168,9 @@ export default function changes(page) {
             },
           }),
         ),
-        problem && notice(suggestion ? 'info' : 'error', failure(problem), suggestion && command(suggestion)),
+        problem === off
+          ? offNotice()
+          : problem && notice(suggestion ? 'info' : 'error', failure(problem), suggestion && command(suggestion)),
         panel(
           'Changes',
           table({
@@ -197,4 +204,9 @@ export default function changes(page) {
       ];
     },
   };
+}
+
+function offNotice() {
+  const node = servingNode()?.address ?? location.host;
+  return notice('info', h('p', off), command(`graft configuration set changes=on -c ${node}`));
 }

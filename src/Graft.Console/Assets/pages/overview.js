@@ -11,6 +11,7 @@ import { trust } from '../frame/stamp.js';
 import { alarmList, furtherAlarms } from '../parts/alarms.js';
 import { archiveFacts, isArchiving, watchArchive } from '../parts/archive.js';
 import { spark, withUnit } from '../parts/chart.js';
+import { connectPanel } from '../parts/connect.js';
 import { roleOf, stateOf, verdict } from '../parts/health.js';
 import { lanes, reigns } from '../parts/lanes.js';
 import { membersTable } from '../parts/members.js';
@@ -46,6 +47,7 @@ export default function overview(page) {
   page.onLeave(onResync(timeline.reload));
   // The schema only decides whether to show the first steps, and not every user or node can read it.
   const schema = page.load(signal => get('/api/v1/schema', { signal }).catch(() => null));
+  const status = page.load(signal => get('/status', { signal }));
   const archive = watchArchive(page);
   let reign = '';
 
@@ -86,6 +88,14 @@ export default function overview(page) {
         alarmList(furtherAlarms(cluster.alarms ?? [])),
         schema.data?.tables.length === 0 && mayChange('write') && firstSteps(),
         panel('Members', h('div.members-room', ring(looks), membersTable(cluster))),
+        // Only a SQLite server has clients of its own.
+        status.data?.store.sqlite3 &&
+          !live.login?.application &&
+          connectPanel(cluster.nodes, {
+            page: location.href,
+            usesTls: status.data.http.tls.enabled === 'true',
+            needsLogin: Boolean(live.login?.required),
+          }),
         isArchiving(archive.data) && panel('Continuous backup', archiveFacts(archive.data, Boolean(archive.error))),
         now(live.metric, history.data, nodeName(servingNode())),
         led(timeline.data, looks, Math.floor(Date.now() / 10000)),

@@ -1,14 +1,17 @@
 // @ts-check
-import { del, sentence } from '../core/api.js';
-import { heading, panel, when } from '../core/blocks.js';
+import { del, get, sentence } from '../core/api.js';
+import { command, heading, panel, pending, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
-import { moment } from '../core/format.js';
+import { moment, size, span } from '../core/format.js';
 import { live, refreshLogin, servingNode } from '../core/live.js';
 import { change, settings } from '../core/settings.js';
 
 /** @type {import('../core/page.js').Create} */
 export default function settingsPage(page) {
+  const status = page.load(signal => get('/status', { signal }));
+  page.poll(10_000, status);
+
   /** @param {Partial<typeof settings>} changes */
   const set = changes => {
     change(changes);
@@ -77,6 +80,8 @@ export default function settingsPage(page) {
         ),
         h(
           'div.stack',
+          pending(status),
+          status.data?.store.sqlite3 && !live.login?.application && clusterPanel(status.data.store.sqlite3),
           panel(
             'Authentication',
             live.login?.required
@@ -113,4 +118,27 @@ export default function settingsPage(page) {
       ),
     ],
   };
+}
+
+/** @param {any} database The SQLite section of `/status`. Settings appear under the names that the CLI uses. */
+function clusterPanel({ replication, time_zone, drop_table_cascade, changes, settings: others, fk_constraints }) {
+  const all = {
+    replication,
+    time_zone,
+    drop_table_cascade: drop_table_cascade ? 'on' : 'off',
+    changes: changes ? `on, kept for ${span(changes.max_age_seconds)} or up to ${size(changes.max_bytes)}` : 'off',
+    ...others,
+  };
+  return panel(
+    'Cluster settings',
+    h(
+      'dl.facts',
+      Object.entries(all).map(([name, value]) => [
+        h('dt.mono', name.replaceAll('_', '-')),
+        h('dd', String(value ?? '') || '–'),
+      ]),
+    ),
+    h('p.quiet', `Foreign keys are ${fk_constraints}. To change a setting, run:`),
+    command(`graft configuration set NAME=VALUE -c ${servingNode()?.address ?? location.host}`),
+  );
 }

@@ -159,7 +159,7 @@ function costView(cost, most, isOpen, open, plans) {
     [cost.count === 1 ? 'execution' : 'executions', count(cost.count)],
     ['median', latency(cost.median)],
     ['p99', latency(cost.p99)],
-    [rows === 1 ? 'row on average' : 'rows on average', count(rows)],
+    [rows === 1 ? 'row each' : 'rows each', count(rows)],
   ];
   return h(
     'li',

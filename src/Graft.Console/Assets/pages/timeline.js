@@ -91,7 +91,7 @@ export default function timeline(page) {
           event =>
             Date.parse(event.time) > now - seconds * 1000 &&
             (!kind || event.kind === kind) &&
-            withNames(event.text).toLowerCase().includes(q.toLowerCase()),
+            textOf(event, live.cluster?.nodes).toLowerCase().includes(q.toLowerCase()),
         )
         .reverse();
       const voters = (live.cluster?.nodes ?? []).filter(node => node.role === 'voter').map(node => node.id);
@@ -174,15 +174,26 @@ function happening({ id, time, kind, term = 0, text }) {
     { key: id },
     h('time.quiet', { datetime: time, title: moment(time) }, clock(time, true)),
     h(`span.event-sign.${kind}`, { 'aria-hidden': 'true' }, kinds[kind]?.[0] ?? '·'),
-    h('span.event-text', kind === 'members' ? membersIn(withNames(text)) : withNames(text)),
+    h('span.event-text', textOf({ kind, text }, live.cluster?.nodes)),
     term > 0 ? h(`span.term.term-${term % 6}`, { title: `Term ${term}` }, `t${term}`) : h('span'),
   );
 }
 
-/** @param {string} text A node log line, such as `n1: the members of g1 are now n1:voter, n2:joining (…).` */
-function membersIn(text) {
-  return text
+/**
+ * Rewrites a node's log line, such as `n1: the members are now n1:voter, n2:joining (…).`, for the list.
+ * @param {{ kind: string, text: string }} event
+ * @param {import('../core/live.js').Member[]} [nodes] A log line has a new member's address in place of its name.
+ */
+export function textOf({ kind, text }, nodes = []) {
+  if (kind !== 'members') {
+    return withNames(text);
+  }
+
+  return withNames(text)
     .replace(/^\S+: the members/, 'The members')
+    .replace(' are now ', text.includes('(old voter)') ? ' are changing to ' : '$&')
+    .replaceAll(' (old voter)', '')
+    .replace(/\S+:\d+(?=:)/g, address => nodes.find(node => node.address === address)?.name || address)
     .replace(/:(voter|learner|joining|leaving|witness)\b/g, (_, role) => (role === 'voter' ? '' : ` (${role})`))
     .replace(/ \(membership change at index \d+\)|, by the configuration at index \d+/, ''); // Current and old wording.
 }

@@ -98,7 +98,7 @@ export function chart(series, { until, interval, cursor, onCursor }) {
   const { title, unit, values } = series;
   const known = values.filter(value => value !== null);
   const most = known.length > 0 ? Math.max(...known) : null;
-  const top = ceiling(most ?? 0, unit);
+  const top = ceiling(1.05 * (most ?? 0), unit); // A line along the top edge would suggest a limit.
   const at = cursor === null ? null : values.length - 1 - Math.round(cursor / interval);
   const isHeld = at !== null && at >= 0 && at < values.length;
   const shown = isHeld ? values[at] : values.at(-1);
@@ -143,6 +143,11 @@ export function chart(series, { until, interval, cursor, onCursor }) {
         h('path.line', { d: line(thin(values), top) }),
         isHeld && h('path.cursor', { d: `M${((100 * at) / Math.max(1, values.length - 1)).toFixed(2)} 0V100` }),
       ),
+    ),
+    h(
+      'div.time-axis',
+      { 'aria-hidden': 'true' },
+      [length, length / 2, 0].map(before => h('span', clock(until - Math.max(0, before) * 1000))),
     ),
   );
 }

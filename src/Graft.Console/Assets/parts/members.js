@@ -15,7 +15,7 @@ import { heardOf, roleOf, stateOf } from './health.js';
 /** The number of most recent log entries that the strip represents. */
 const stripEntries = 64;
 
-/** @param {string} role Shown as a symbol: a double ring, a ring or a square. */
+/** @param {string} role Shown as a symbol: a star, a dot or a square. */
 export function roleSign(role) {
   return h(`span.role-sign.${role}`, { 'aria-hidden': 'true' }, role === 'leader' ? '★' : '');
 }
@@ -26,7 +26,7 @@ export function nodeLink(node) {
     'a.node-link',
     { href: to('nodes', node.id) },
     roleSign(node.reachable ? roleOf(node) : 'down'),
-    nodeName(node),
+    h('span', nodeName(node)),
   );
 }
 
@@ -64,6 +64,7 @@ export function membersTable(cluster, actions) {
   /** @type {import('../core/blocks.js').Column<Member>[]} */
   const columns = [
     { name: 'Node', cell: nodeLink },
+    { name: 'Address', cell: node => h('span.mono', node.address ?? '–') },
     { name: 'Role', cell: node => roleOf(node) },
     {
       name: 'State',

@@ -1,7 +1,7 @@
 // @ts-check
 // Data access for the pages: lossless values, and only as many rows as are displayed.
 
-import { ApiError, call, get, post } from '../core/api.js';
+import { ApiError, call, consolePrefix, get, post } from '../core/api.js';
 import { parseLines } from './lines.js';
 import { Writer } from './once.js';
 import { withTargets } from './rows.js';
@@ -109,7 +109,7 @@ export async function read(statement, { rowsMax = 1000, level = reading.level, s
  * @param {Parameters<typeof read>[1]} [options]
  */
 export async function readChange({ sql, parameters }, options) {
-  const result = await read([sql, ...parameters], options);
+  const result = await read([consolePrefix + sql, ...parameters], options);
   if (result.error !== null) {
     throw new ApiError(result.error, 200);
   }

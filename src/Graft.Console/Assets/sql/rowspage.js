@@ -1,7 +1,7 @@
 // @ts-check
 // The paginated table browser: searches rows, follows foreign keys, and edits rows.
 
-import { ApiError } from '../core/api.js';
+import { ApiError, consolePrefix } from '../core/api.js';
 import { notice, pending } from '../core/blocks.js';
 import { h, own } from '../core/dom.js';
 import { count, plural } from '../core/format.js';
@@ -70,7 +70,7 @@ class RowsPage {
       }
 
       const { sql, parameters } = countRows(table, this.choice);
-      return (await read([sql, ...parameters], { signal, seconds: 10 })).rows[0]?.[0] ?? null;
+      return (await read([consolePrefix + sql, ...parameters], { signal, seconds: 10 })).rows[0]?.[0] ?? null;
     });
   }
 

@@ -1,0 +1,36 @@
+// @ts-check
+// How to connect to the cluster from .NET, a libSQL client and curl.
+
+import { command, panel } from '../core/blocks.js';
+import { h } from '../core/dom.js';
+
+/**
+ * Returns each kind of client with the text to copy. Credentials appear only as placeholders.
+ * @param {Pick<import('../core/live.js').Member, 'address' | 'role'>[]} nodes
+ * @param {{ page: string, usesTls: boolean, needsLogin: boolean }} access `usesTls` describes the nodes' own port,
+ * which .NET clients connect to. HTTP clients use the URL of the `page`, which may be a proxy's.
+ * @returns {[string, string][]}
+ */
+export function connections(nodes, { page, usesTls, needsLogin }) {
+  const { origin, pathname } = new URL('..', page);
+  const base = origin + pathname.replaceAll("'", '%27');
+  const hosts = nodes.filter(node => node.address && node.role !== 'witness').map(node => node.address);
+  return [
+    ['.NET', `Host=${hosts.join(',')}${usesTls ? ';TLS=True' : ''}${needsLogin ? ';Token=TOKEN' : ''}`],
+    ['libSQL', pathname === '/' ? origin : base],
+    ['HTTP', `curl ${needsLogin ? "-H 'Authorization: Bearer TOKEN' " : ''}-d '["SELECT 1"]' '${base}db/query'`],
+  ];
+}
+
+/** @param {Parameters<typeof connections>[0]} nodes @param {Parameters<typeof connections>[1]} access */
+export function connectPanel(nodes, access) {
+  return panel(
+    'Connect',
+    h(
+      'dl.facts.connect',
+      connections(nodes, access).map(([client, text]) => [h('dt', client), h('dd', command(text))]),
+    ),
+    access.needsLogin &&
+      h('p.quiet', 'Get a TOKEN with ', h('code', 'graft token create'), '. A libSQL client takes it as authToken.'),
+  );
+}
