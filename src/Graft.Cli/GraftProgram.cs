@@ -23,7 +23,7 @@ internal static class GraftProgram
         }
         catch (FailureException failed)
         {
-            return await ReportAsync(failed.Failure);
+            return await ReportAsync(MisplacedFile.Explain(failed.Failure, parsed));
         }
         catch (DecoderFallbackException)
         {

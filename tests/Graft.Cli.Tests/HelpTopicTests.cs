@@ -129,6 +129,14 @@ public sealed class HelpTopicTests
     }
 
     [Fact]
+    public async Task A_guessed_topic_name_is_searched_for_as_words()
+    {
+        TestTerminal graft = await new TestTerminal().ExpectAsync(0, "help", "connection-string");
+
+        Assert.Contains("from-microsoft-data-sqlite", graft.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Words_that_no_page_has_are_an_error()
     {
         TestTerminal graft = await new TestTerminal().ExpectAsync(2, "help", "unheard", "of");

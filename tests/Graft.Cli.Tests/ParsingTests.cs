@@ -46,6 +46,10 @@ public sealed class ParsingTests
     )]
     [InlineData("--limit: expected a positive number, found 0", "query", "--limit", "0", "SELECT 1")]
     [InlineData("-p: expected name=value, found 'ada'", "command", "-p", "ada", "SELECT 1")]
+    [InlineData("try: graft start 127.0.0.1:7005 --bootstrap", "start", "--port", "7005")]
+    [InlineData("try: graft start localhost:7005 -c a:1", "start", "--port=7005", "--host", "localhost", "-c", "a:1")]
+    [InlineData("to choose a node, use -c HOST:PORT", "status", "--port", "7005")]
+    [InlineData("try: graft status --config graft.yml", "status", "-c", "graft.yml")]
     [InlineData("no help found for 'qury'", "help", "qury")]
     [InlineData("unsupported shell 'csh'", "completion", "csh")]
     [InlineData("missing argument for graft completion: shell", "completion")]
@@ -58,6 +62,17 @@ public sealed class ParsingTests
         Assert.Contains(expected, graft.Talk, StringComparison.Ordinal);
         Assert.InRange(graft.Error.Split('\n').Length, 2, 5);
         Assert.Empty(graft.Out);
+    }
+
+    [Theory]
+    [InlineData("start", "app.db")]
+    [InlineData("status", "-c", "app.db")]
+    public async Task A_database_file_in_place_of_an_address_gets_advice(params string[] typed)
+    {
+        TestTerminal graft = await new TestTerminal().ExpectAsync(2, typed);
+
+        Assert.Contains("graft restore app.db", graft.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("app.db:", graft.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -136,7 +151,7 @@ public sealed class ParsingTests
         TestTerminal graft = await new TestTerminal().ExpectAsync(0, "help");
 
         int membership = graft.Out.IndexOf("Cluster membership commands:", StringComparison.Ordinal);
-        int machine = graft.Out.IndexOf("State machine commands:", StringComparison.Ordinal);
+        int machine = graft.Out.IndexOf("SQL commands:", StringComparison.Ordinal);
         int administration = graft.Out.IndexOf("Cluster administration commands:", StringComparison.Ordinal);
         Assert.True(membership > 0 && membership < machine && machine < administration);
         Assert.All(graft.Out.Split('\n'), line => Assert.InRange(line.Length, 0, 80));

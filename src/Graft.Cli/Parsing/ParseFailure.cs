@@ -65,6 +65,11 @@ internal static class ParseFailure
             };
         }
 
+        if (unknown.Split('=')[0] is "--port" or "--host" && command.Name == VerbNames.Start)
+        {
+            return NeedsAddress(typed, unknown, help);
+        }
+
         bool isFlag = unknown.StartsWith('-');
         IEnumerable<string> known = isFlag
             ? FlagsOf(parsed.CommandResult)
@@ -77,7 +82,7 @@ internal static class ParseFailure
         return new Failure(FailureCode.Usage, summary)
         {
             Facts =
-                unknown == "--host" && command.Name is not (VerbNames.Start or VerbNames.Run)
+                unknown is "--host" or "--port" && command.Name is not (VerbNames.Run or "demo")
                     ? ["to choose a node, use -c HOST:PORT"]
                 : unknown == "serve" && path == "graft" ? ["did you mean: start"]
                 : unknown == "set" && path == "graft config"
@@ -113,6 +118,23 @@ internal static class ParseFailure
 
     private static ImmutableArray<string> FactsOf(Symbol symbol) =>
         symbol.Description is { Length: > 0 } meaning ? [$"{char.ToLowerInvariant(meaning[0])}{meaning[1..]}"] : [];
+
+    private static Failure NeedsAddress(IReadOnlyList<string> typed, string flag, string help)
+    {
+        string address = $"{ValueOf("--host") ?? "127.0.0.1"}:{ValueOf("--port") ?? "8080"}";
+        string cluster = (ValueOf("-c") ?? ValueOf("--cluster")) is { } peer ? $"-c {peer}" : "--bootstrap";
+        return new Failure(FailureCode.Usage, $"unknown flag '{flag}' for graft start")
+        {
+            Facts = ["pass the host and the port as one argument"],
+            Hints = [$"graft start {address} {cluster}", help],
+        };
+
+        string? ValueOf(string name) =>
+            typed.SelectMany(static word => word.Split('=', 2)).SkipWhile(word => word != name).ElementAtOrDefault(1)
+                is [not '-', ..] value
+                ? value
+                : null;
+    }
 
     private static Failure NeedsValue(ParseResult parsed, Option option, string typed) =>
         new(

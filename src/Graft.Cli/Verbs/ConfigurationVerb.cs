@@ -12,7 +12,7 @@ internal static class ConfigurationVerb
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         GraftVerb verb = verbs.Calling(
-            new GraftVerb("configuration", "Show cluster configuration", VerbGroup.Administration)
+            new GraftVerb("configuration", "Show and change cluster-wide settings", VerbGroup.Administration)
             {
                 Examples = ["graft configuration -c 127.0.0.1:8080"],
                 Remarks =

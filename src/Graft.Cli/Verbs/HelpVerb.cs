@@ -56,13 +56,15 @@ internal static class HelpVerb
                     all,
                     command.Subcommands.Select(each => each.Name).Concat(HelpTopics.Names)
                 );
-                return near.Length == 0 && HelpTopics.Search(all) is { } matches
+                return
+                    near.Length == 0
+                    && (HelpTopics.Search(all) ?? HelpTopics.Search(all.Replace('-', ' '))) is { } matches
                     ? matches
                     : throw new FailureException(
                         new Failure(FailureCode.Usage, $"no help found for '{all}'")
                         {
                             Facts = near.Length > 0 ? [$"did you mean: {string.Join(", ", near)}"] : [],
-                            Hints = ["graft help"],
+                            Hints = [near.Length > 0 ? "graft help" : "graft help topics"],
                         }
                     );
             }
