@@ -28,6 +28,18 @@ public sealed class DemoTests
     }
 
     [Fact]
+    public void A_leader_that_returns_in_the_same_term_is_announced()
+    {
+        var watch = new ClusterChanges(id => id.ToString());
+        _ = watch.Observe(Noon, View(1, 1)).Concat(watch.Observe(Noon, null)).Count();
+
+        Assert.Equal(
+            ["n1 is the leader (term 1; no leader for about 700 ms)"],
+            watch.Observe(Noon.AddMilliseconds(700), View(1, 1))
+        );
+    }
+
+    [Fact]
     public void A_node_is_reported_when_lost_and_again_once_caught_up()
     {
         var watch = new ClusterChanges(id => id.ToString());

@@ -43,9 +43,15 @@ public sealed class DemoTests : IAsyncDisposable
             ["query", "--csv", "--no-header", "SELECT count(*) FROM orders", "-c", address],
             Bound
         );
+        GraftCommand status = await GraftCommand.RunAsync("", ["status", "--json", "-c", address], Bound);
+        GraftCommand misplaced = await GraftCommand.RunAsync("", ["command", "schema.sql", "-c", address], Bound);
         await _demo.InterruptAsync(0, Bound);
 
         Assert.Equal("1000\r\n", found.Out);
+        Assert.Contains("\"changes\":\"24h,1GiB\"", status.Out, StringComparison.Ordinal);
+        Assert.Contains("archiveState", status.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("archiveTrouble", status.Out, StringComparison.Ordinal);
+        Assert.Contains($"graft command -f schema.sql -c {address}", misplaced.Error, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_root));
     }
 

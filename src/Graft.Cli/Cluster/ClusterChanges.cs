@@ -42,7 +42,7 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
             yield break;
         }
 
-        if (_leadership != (view.Leader, view.Term))
+        if (_isLost || _leadership != (view.Leader, view.Term))
         {
             string gap = _leadership is null
                 ? ""

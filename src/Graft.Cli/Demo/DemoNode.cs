@@ -23,6 +23,9 @@ internal sealed class DemoNode : IAsyncDisposable
 
     internal bool IsRunning => _process is { HasExited: false };
 
+    /// <summary>The directory of the continuous backup, which all nodes share.</summary>
+    internal string Archive => Path.GetFullPath(Path.Join(_directory, "archive"));
+
     private string LogFile => Path.Join(_directory, $"{Name}.log");
 
     /// <summary>Starts the node, reusing any existing data, and waits until the node is ready.</summary>
@@ -39,6 +42,8 @@ internal sealed class DemoNode : IAsyncDisposable
             Name,
             "--data",
             Path.Join(_directory, Name),
+            "--archive",
+            Archive,
             "--json",
             "--tied",
             "--log-level",

@@ -55,23 +55,34 @@ internal sealed class DemoRun : IAsyncDisposable
     /// <summary>Starts the nodes and loads the sample data.</summary>
     internal async Task StartAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        Directory.CreateDirectory(_directory);
+        Directory.CreateDirectory(_nodes[0].Archive);
         Print($"Starting a temporary {_nodes.Length}-node cluster in {_directory} ...\n");
-        await _nodes[0].StartAsync(FreePort(_port), null, cancellation);
-        NodeAddress bootstrapNode = _nodes[0].Address!.Value;
-        await Task.WhenAll(
+        NodeAddress first = FreePort(_port);
+        Task bootstrap = _nodes[0].StartAsync(first, null, cancellation);
+        if (first.Port == 0)
+        {
+            // The other nodes can start at the same time only if they know the first node's address.
+            await bootstrap;
+            first = _nodes[0].Address!.Value;
+        }
+
+        Task joined = Task.WhenAll(
             _nodes
                 .Skip(1)
-                .Select(
-                    (node, at) =>
-                        node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), bootstrapNode, cancellation)
-                )
+                .Select((node, at) => node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), first, cancellation))
         );
+        await bootstrap;
+        await joined;
         _client = new GraftClient(new ClientOptions { Seeds = [.. _nodes.Select(node => node.Address!.Value)] });
 
         // In a cluster kept from an earlier run, the tables already exist, so this request fails and changes nothing.
         byte[] sample = SqlWire.Encode(new SqlRequest([new SqlStatement(DemoSample.Sql)]) { AllOrNothing = true });
         SqlAnswer loaded = SqlWire.DecodeAnswer((await _client.WriteAsync(sample, timeout, cancellation)).Answer);
+        if (loaded.FirstFailure is null)
+        {
+            await _client.WriteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default), timeout, cancellation);
+        }
+
         MembersView view = await _client.Roster.ListAsync(timeout, cancellation);
         _ = _watch.Observe(_run.Terminal.Time.GetUtcNow(), view).Count();
         PrintReady(view, loaded.FirstFailure is null);
@@ -219,6 +230,7 @@ internal sealed class DemoRun : IAsyncDisposable
             Print(JsonText.OfKind("DemoReady", json =>
                 {
                     json.WriteString("directory", _directory);
+                    json.WriteString("archive", _nodes[0].Archive);
                     json.WriteStartArray("nodes");
                     foreach (DemoNode node in _nodes)
                     {
@@ -237,6 +249,7 @@ internal sealed class DemoRun : IAsyncDisposable
 
         // Pressing k kills the leader, so link to a follower's console, and list all addresses in the commands.
         DemoNode follower = _nodes.LastOrDefault(node => node.Id != view.Leader.ToString()) ?? _nodes[0];
+        string archive = ShellWord.Of(_nodes[0].Archive);
         string all = string.Join(',', _nodes.Select(static node => node.Address.ToString()));
         Print(
             string.Concat(
@@ -252,6 +265,14 @@ internal sealed class DemoRun : IAsyncDisposable
                   Query       {_run.Terminal.Name} query "{SampleQuery}" -c {all}
                   Write       {_run.Terminal.Name} command "INSERT INTO users(name) VALUES ('ada')" -c {all}
                   Status      {_run.Terminal.Name} status --watch -c {all}
+                  Changes     {_run.Terminal.Name} changes -c {all}
+                  Undo        {_run.Terminal.Name} archive find {archive} INSERT
+                              {_run.Terminal.Name} archive undo {archive} ENTRY -c {all}
+
+                  .NET        Host={all}
+                  libSQL      http://{follower.Address}
+                  HTTP        curl -d '["SELECT * FROM users"]' http://{follower.Address}/db/query
+
                   Keys        k to kill the leader, h to restart stopped nodes,
                               w to start a write load, s for a SQL shell, q to quit
 
