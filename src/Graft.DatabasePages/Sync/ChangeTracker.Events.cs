@@ -60,6 +60,10 @@ internal sealed partial class ChangeTracker
                     }
 
                     break;
+                case FileHint.RenameFailed:
+                    Removals.Retract(path);
+                    MarkName(path);
+                    break;
                 case FileHint.RenamingTo
                 or FileHint.Exchanging when Removals.AnnounceTarget(path, hint == FileHint.Exchanging) is { } source:
                     MarkName(source);

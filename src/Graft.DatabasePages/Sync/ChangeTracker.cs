@@ -154,7 +154,7 @@ internal sealed partial class ChangeTracker : IDisposable
             long nowNs = _context.NowNs;
             Drain();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
-            Removals.BeginPass(MayLackEvents);
+            Removals.BeginPass(MayLackEvents, IsStored);
             MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
             HashSet<int> linked = _linked;
@@ -320,6 +320,9 @@ internal sealed partial class ChangeTracker : IDisposable
             return [.. _dirty.Keys.Take(countMax)];
         }
     }
+
+    private bool IsStored(TreePath path) =>
+        _context.Tree.TryFind(path, out _) || _context.Tree.TryFind(Trash.PathOf(path), out _);
 
     private bool MayLackEvents(TreePath directory) => NeedsScan(directory, PublishedAt);
 

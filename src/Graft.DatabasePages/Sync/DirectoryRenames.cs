@@ -5,7 +5,7 @@ namespace Graft.DatabasePages;
 /// </summary>
 /// <remarks>
 /// This class replays the supervisor's hints, which are never lost. Events can be, and a renamed directory has no watch
-/// at first. All queries take the path that an entry had at the last publication.
+/// at first. Queries normally take the path that an entry had at the last publication.
 /// </remarks>
 internal sealed class DirectoryRenames
 {
@@ -48,6 +48,16 @@ internal sealed class DirectoryRenames
     /// <summary>Returns the current path of a directory that was a rename's source or target, or else null.</summary>
     internal TreePath? Locate(TreePath path) =>
         _byOrigin.GetValueOrDefault(path) is { IsTraced: true } entry ? entry.Path : null;
+
+    /// <summary>Returns the current path of any entry, which follows the nearest directory that has moved.</summary>
+    /// <param name="path">The entry.</param>
+    /// <param name="locate">Returns the current path of an entry that has itself moved, or else null.</param>
+    internal static TreePath Trace(TreePath path, Func<TreePath, TreePath?> locate) =>
+        path.IsEmpty ? path : locate(path) ?? Trace(path.Parent, locate).Child(path.Name.Span);
+
+    /// <summary>Translates a file's current path to its published one. Returns null if the file must be new.</summary>
+    internal TreePath? FindFileOrigin(TreePath current) =>
+        Resolve(current) is { IsFileRemoved: false } entry ? entry.Origin : null;
 
     /// <summary>Returns whether the application has removed an entry, or null if no rename affects it.</summary>
     internal bool? IsRemoved(TreePath path, bool isDirectory)

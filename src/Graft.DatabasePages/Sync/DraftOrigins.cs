@@ -113,14 +113,9 @@ internal sealed class DraftOrigins(
             && !tracker.IsIgnored(source, isDirectory: false)
             && (
                 tracker.Removals.Renames.IsRemoved(source, isDirectory) is { } isRemoved
-                    ? isRemoved || Trace(source) == path
+                    ? isRemoved || DirectoryRenames.Trace(source, tracker.Removals.Renames.Locate) == path
                     : tracker.Removals.IsOutside(source, isDirectory) == false
             );
-
-        TreePath Trace(TreePath entry) =>
-            entry.IsEmpty
-                ? entry
-                : tracker.Removals.Renames.Locate(entry) ?? Trace(entry.Parent).Child(entry.Name.Span);
     }
 
     // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.

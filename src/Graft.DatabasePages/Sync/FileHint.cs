@@ -41,6 +41,9 @@ internal enum FileHint : byte
     /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
     RemovingDirectory = 11,
 
+    /// <summary>The last announced rename or exchange of a directory from this path has failed.</summary>
+    RenameFailed = 12,
+
     /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
     PromotedEmpty = 100,
 }

@@ -5,10 +5,10 @@ namespace Graft.DatabasePages;
 /// supervisor's hints with inotify events. Thread-safe.
 /// </summary>
 /// <remarks>The result decides what the <see cref="Trash"/> keeps. Both kinds are published alike.</remarks>
-internal sealed class RemovalLedger(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="pathsMax">The number of records from which only the necessary hints are kept.</param>
+internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 {
-    private const int PathsMax = 1_000_000;
-
     private readonly Lock _gate = new();
     private readonly Dictionary<TreePath, Removal> _removals = [];
     private readonly List<AnnouncedCall> _calls = [];
@@ -56,10 +56,7 @@ internal sealed class RemovalLedger(TimeProvider time)
             }
 
             Add(path, hints: 1, kind: null, isDirectory: null);
-            if (_calls.Count < PathsMax)
-            {
-                _calls.Add(new AnnouncedCall(path));
-            }
+            _calls.Add(new AnnouncedCall(path));
         }
     }
 
@@ -70,7 +67,7 @@ internal sealed class RemovalLedger(TimeProvider time)
         lock (_gate)
         {
             int first = _calls.Count - (isExchange ? 2 : 1);
-            if (first < 0 || _calls.Count == PathsMax)
+            if (first < 0)
             {
                 return null;
             }
@@ -80,6 +77,19 @@ internal sealed class RemovalLedger(TimeProvider time)
             _calls[first] = new AnnouncedCall(_calls[first].Path, target, isExchange);
             _lastRename = _calls.Count;
             return _calls[first].Path;
+        }
+    }
+
+    /// <summary>Turns the last announced rename from a path into one without an effect.</summary>
+    internal void Retract(TreePath source)
+    {
+        lock (_gate)
+        {
+            int index = _calls.FindLastIndex(call => call.Path == source);
+            if (index >= 0)
+            {
+                _calls[index] = new AnnouncedCall(source, Target: source);
+            }
         }
     }
 
@@ -201,15 +211,20 @@ internal sealed class RemovalLedger(TimeProvider time)
     }
 
     /// <param name="mayLackEvents">Returns whether events in a directory may have been missed.</param>
-    internal void BeginPass(Func<TreePath, bool> mayLackEvents)
+    /// <param name="isStored">Returns whether the tree or its trash has an entry for a path.</param>
+    internal void BeginPass(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
     {
         lock (_gate)
         {
+            if (_calls.Count >= pathsMax)
+            {
+                Compact(mayLackEvents, isStored);
+            }
+
             (_pass, _captured, Renames) = (_pass + 1, _calls.Count, new DirectoryRenames());
             foreach (AnnouncedCall call in _lastRename > 0 ? _calls : [])
             {
-                bool hasFailed = call.Target is not null && !WasMoved(call.Path) && !mayLackEvents(call.Path.Parent);
-                Renames.Replay(hasFailed ? call with { Target = call.Path } : call);
+                Renames.Replay(Verify(call, mayLackEvents));
             }
         }
     }
@@ -295,6 +310,45 @@ internal sealed class RemovalLedger(TimeProvider time)
         }
     }
 
+    // A rename that should have had an event, but had none, has had no effect so far.
+    private AnnouncedCall Verify(AnnouncedCall call, Func<TreePath, bool> mayLackEvents) =>
+        call.Target is not null && !WasMoved(call.Path) && !mayLackEvents(call.Path.Parent)
+            ? call with
+            {
+                Target = call.Path,
+            }
+            : call;
+
+    // Forgets the removals of files that were never published, which accumulate while publications fail.
+    private void Compact(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
+    {
+        var renames = new DirectoryRenames();
+        AnnouncedCall[] calls = [.. _calls];
+        _calls.Clear();
+        foreach ((int index, AnnouncedCall call) in calls.Index())
+        {
+            // Further hints can still turn the last two calls into a rename.
+            if (
+                index >= calls.Length - 2
+                || call is not { Target: null, IsDirectory: false }
+                || (renames.FindFileOrigin(call.Path) is { } origin && isStored(origin))
+            )
+            {
+                renames.Replay(Verify(call, mayLackEvents));
+                _calls.Add(call);
+            }
+            else if (
+                _removals.GetValueOrDefault(call.Path) is { Hints: >= 0, WasDirectory: false }
+                && !isStored(call.Path)
+            )
+            {
+                _removals.Remove(call.Path);
+            }
+        }
+
+        _lastRename = _calls.FindLastIndex(static call => call.Target is not null) + 1;
+    }
+
     private void MarkDirectory(TreePath path)
     {
         if (_removals.TryGetValue(path, out Removal removal))
@@ -312,7 +366,8 @@ internal sealed class RemovalLedger(TimeProvider time)
     {
         lock (_gate)
         {
-            if (_removals.TryGetValue(path, out Removal old) || _removals.Count < PathsMax)
+            // The trash keeps an entry that has no record, so only a hint is indispensable.
+            if (_removals.TryGetValue(path, out Removal old) || hints > 0 || _removals.Count < pathsMax)
             {
                 _removals[path] = new Removal(
                     Math.Min(old.Hints + hints, 1),

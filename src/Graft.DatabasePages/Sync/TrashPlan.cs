@@ -237,13 +237,11 @@ internal sealed class TrashPlan
 
     // Returns the last path that an entry had. The draft doesn't move a directory that is gone or mostly emptied.
     private TreePath Locate(TreePath path) =>
-        path.IsEmpty
-            ? path
-            : _draft.FindByOrigin(path)?.Path
-                ?? Renames.Locate(path)
-                ?? (
-                    _outsideRenames.TryGetValue(path, out TreePath to) ? to : Locate(path.Parent).Child(path.Name.Span)
-                );
+        DirectoryRenames.Trace(path, each =>
+            _draft.FindByOrigin(each)?.Path
+            ?? Renames.Locate(each)
+            ?? (_outsideRenames.TryGetValue(each, out TreePath to) ? to : (TreePath?)null)
+        );
 
     private DraftNode? FindNode(TreePath path) => path.IsEmpty ? _draft.Top : FindNode(path.Parent)?.Find(path);
 

@@ -360,6 +360,48 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(["r/a", "r/a/file", "r/a.restored"], await RestoreTrashAsync());
     }
 
+    [Fact]
+    public async Task A_failed_rename_does_not_bring_back_what_the_application_deletes()
+    {
+        ModelInode directory = AddDirectory("a");
+        (ModelInode own, ModelInode outside) = (Write(directory, [1], "own"), Write(directory, [1], "outside"));
+        await CommitAsync();
+
+        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/a"));
+        _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of("r/a"));
+        _sync.Add(FileHint.RenamingTo, Parent, TreePath.Of("r/denied"));
+        _sync.Add(FileHint.RenameFailed, 0, TreePath.Of("r/a"));
+        RenameAsApplication(directory, "b");
+        Delete(own);
+        _files.Delete(outside);
+        await CommitAsync();
+
+        Assert.Equal(["r/b", "r/b/outside"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public void A_full_ledger_records_renames_and_forgets_only_files_that_were_never_published()
+    {
+        var ledger = new RemovalLedger(_clock, pathsMax: 2);
+        TreePath[] stored = [TreePath.Of("r/a/own"), TreePath.Of("r/a/wiped"), TreePath.Of("r/file")];
+        Remove("r/1", "r/2", "r/file", "r/a");
+        ledger.AnnounceTarget(TreePath.Of("r/b"), isExchange: false);
+        ledger.OnMovedFrom(TreePath.Of("r/a"), isDirectory: true);
+        Remove("r/b/own", "r/3", "r/4");
+
+        ledger.BeginPass(static _ => false, path => stored.Contains(path));
+
+        Assert.Equal(TreePath.Of("r/b"), ledger.Renames.Locate(TreePath.Of("r/a")));
+        Assert.True(ledger.Renames.IsRemoved(stored[0], isDirectory: false));
+        Assert.False(ledger.Renames.IsRemoved(stored[1], isDirectory: false));
+        Assert.False(ledger.IsOutside(stored[2], isDirectory: false));
+        Assert.Null(ledger.IsOutside(TreePath.Of("r/1"), isDirectory: false));
+        Assert.DoesNotContain(TreePath.Of("r/1"), ledger.Renames.Paths);
+
+        void Remove(params string[] paths) =>
+            Array.ForEach(paths, path => ledger.Announce(TreePath.Of(path), FileHint.Removing));
+    }
+
     private void RenameAsApplication(ModelInode inode, string name, ModelInode? parent = null)
     {
         parent ??= _files.Root;
