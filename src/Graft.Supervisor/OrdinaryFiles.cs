@@ -61,7 +61,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
     /// <summary>Records a rename, unless its target will make it fail.</summary>
-    /// <remarks>After a successful retry, the node would replay both calls, and misattribute deletions.</remarks>
+    /// <remarks>The node replays a directory's rename to attribute deletions, so it must learn of a failure.</remarks>
     internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
     {
         FileKind kind = from.Status.Kind;
@@ -84,6 +84,8 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
                 thread,
                 FindReplicated(thread, to, kind)
             );
+            byte[] real = source.ToArray();
+            tracker?.BeginRename(new RunningRename(real, from.Status.Identity, () => SendFailure(real)));
         }
     }
 
@@ -120,6 +122,14 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
 
     private ReadOnlySpan<byte> FindReplicated(int thread, CallerPath path, FileKind kind) =>
         tracker is null ? path.Real : tracker.OnNameChange(thread, path, kind == FileKind.Directory);
+
+    private void SendFailure(byte[] source)
+    {
+        if (roots.TryGetTreePath(source, _treePath, out int length))
+        {
+            node.SendHint(HintKind.RenameFailed, 0, _treePath.AsSpan(0, length));
+        }
+    }
 
     private bool TrySendRemoval(int thread, ReadOnlySpan<byte> real, FileKind kind) =>
         TrySendName(HintKind.Removing, thread, real)

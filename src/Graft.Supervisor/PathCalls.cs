@@ -195,9 +195,9 @@ internal sealed class PathCalls(
             && TryRelease(call, _target)
         )
         {
-            files.OnRename(call.Process, _path, _target, isExchange: (flags & Exchange) != 0);
             files.OnWrite(_target);
             tracker?.OnRename(_path, _target);
+            files.OnRename(call.Process, _path, _target, isExchange: (flags & Exchange) != 0);
             listener.Continue(call.Id);
         }
     }

@@ -56,6 +56,12 @@ internal sealed unsafe class CallFilter
         {
             AddSyncs();
             AddStreams();
+            AddProtections();
+        }
+
+        if (tracksWrites && isTraced)
+        {
+            AddSandboxes();
         }
 
         AddPlaceholders(isTraced);
@@ -220,6 +226,12 @@ internal sealed unsafe class CallFilter
 
         // This call can give a synchronous descriptor a number whose writes aren't intercepted.
         If((uint)SystemCall.GetDescriptor, Notify);
+        Before(SystemCall.Control, () =>
+        {
+            LoadArgument(1);
+            If(SyncAttributes.SetFlags, Notify);
+            If(SyncAttributes.SetExtendedFlags, Notify);
+        });
         Before(SystemCall.WriteVectorAt2, () =>
         {
             LoadArgument(5);
@@ -230,6 +242,39 @@ internal sealed unsafe class CallFilter
             LoadArgument(2);
             AllowUnlessFlag(Synchronous);
             Return(Notify);
+        });
+    }
+
+    // These calls can make a watched mapping writable, or move it out of the range.
+    private void AddProtections()
+    {
+        const uint Writable = 2;
+        SystemCall[] calls = [SystemCall.Protect, SystemCall.ProtectWithKey, SystemCall.Remap];
+        foreach (SystemCall call in calls)
+        {
+            For(call, () =>
+            {
+                if (call != SystemCall.Remap)
+                {
+                    LoadArgument(2);
+                    AllowUnlessFlag(Writable);
+                }
+
+                LoadArgument(0, isHigh: true);
+                NotifyIfIn([WatchedAddresses.HighWords]);
+                Return(Allow);
+            });
+        }
+    }
+
+    // The SendFilter must distinguish the application's own filters from itself.
+    private void AddSandboxes()
+    {
+        If((uint)SystemCall.Filter, Notify);
+        Before(SystemCall.ProcessControl, () =>
+        {
+            LoadArgument(0);
+            If(SendFilter.SetSeccomp, Notify);
         });
     }
 

@@ -22,6 +22,9 @@ internal sealed class CallerStatus
     /// <summary>The number of threads in the process.</summary>
     internal int Threads => (int)Number("\nThreads:\t"u8, 0);
 
+    /// <summary>The number of the thread's seccomp filters.</summary>
+    internal int Filters => (int)Number("\nSeccomp_filters:\t"u8, 0);
+
     /// <summary>The user for file access (fsuid).</summary>
     internal uint User => Number("\nUid:\t"u8, 3);
 

@@ -23,7 +23,7 @@ internal sealed record MountTable(List<MountTable.Mount> Mounts)
         new(
             text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Select(static line => line.Split(' '))
-                .Select(static row => new Mount(row[0], row[1], row[2], ParsePath(row[3]), ParsePath(row[4])))
+                .Select(static row => new Mount(row[0], row[1], row[2], ParsePath(row[3]), ParsePath(row[4]), row[^1]))
                 .ToList()
         );
 
@@ -61,5 +61,8 @@ internal sealed record MountTable(List<MountTable.Mount> Mounts)
             .TrimEnd('/');
 
     /// <summary>Shows the directory <c>Root</c> of a file system at <c>Point</c>. Neither ends with a slash.</summary>
-    internal sealed record Mount(string Id, string Parent, string Device, string Root, string Point);
+    internal sealed record Mount(string Id, string Parent, string Device, string Root, string Point, string Options)
+    {
+        internal bool SyncsDirectories => Options.Split(',').Contains("dirsync", StringComparer.Ordinal);
+    }
 }

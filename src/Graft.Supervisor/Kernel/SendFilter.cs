@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Collections.Concurrent;
 
 namespace Graft.Supervisor;
@@ -14,8 +13,12 @@ internal sealed class SendFilter(CallInjector injector)
     /// <summary>The event message of this filter's stops.</summary>
     internal const long Mark = 0x4752;
 
+    /// <summary>PR_SET_SECCOMP of prctl(2).</summary>
+    internal const uint SetSeccomp = 22;
+
     // Each word is a struct sock_filter: the operand, the jumps if false and if true, and the operation. The program
-    // loads the call's number, compares it twice, and returns SECCOMP_RET_TRACE or SECCOMP_RET_ALLOW.
+    // loads the call's number, compares it twice, and returns SECCOMP_RET_TRACE or SECCOMP_RET_ALLOW. It needn't check
+    // the architecture, because the CallFilter's result for other ones takes precedence (seccomp_run_filters).
     private static readonly long[] Code =
     [
         0x00000000_00_00_0020,
@@ -25,7 +28,12 @@ internal sealed class SendFilter(CallInjector injector)
         0x7FFF0000_00_00_0006,
     ];
 
+    // Whether each thread's attempt has succeeded.
     private readonly ConcurrentDictionary<int, bool> _attempted = [];
+    private readonly int _initialFilters = CallerStatus.OfSupervisor().Filters + 1;
+    private readonly Lock _gate = new();
+    private readonly CallerStatus _status = new();
+    private volatile bool _hasOtherFilters;
 
     /// <summary>Returns true if a suspended call will arrive again, after an attempt to install the filter.</summary>
     /// <remarks>
@@ -35,23 +43,23 @@ internal sealed class SendFilter(CallInjector injector)
     internal bool TryInstall(CallListener listener, in Notification call) =>
         !_attempted.ContainsKey(call.Process)
         && injector.Find(call.Process) is null
-        && CountFilters(call.Process) == CountFilters(Environment.ProcessId) + 1
+        && CountFilters(call.Process) == _initialFilters
         && injector.TryRequest(listener, call, new Installation(this, call.Process));
+
+    /// <summary>Returns whether a thread certainly has this filter, which it may have inherited.</summary>
+    internal bool Covers(int thread) =>
+        _attempted.GetValueOrDefault(thread) || (CountFilters(thread) > _initialFilters && !_hasOtherFilters);
+
+    /// <summary>Records a suspended call that may add a filter.</summary>
+    internal void OnAddingFilter(int thread) => _hasOtherFilters |= injector.Find(thread) is not Installation;
 
     internal void Forget(int thread) => _attempted.TryRemove(thread, out _);
 
-    private static int? CountFilters(int thread)
+    private int CountFilters(int thread)
     {
-        ReadOnlySpan<byte> label = "\nSeccomp_filters:\t"u8;
-        try
+        lock (_gate)
         {
-            ReadOnlySpan<byte> status = File.ReadAllBytes($"/proc/{thread}/status");
-            int at = status.IndexOf(label);
-            return at >= 0 && Utf8Parser.TryParse(status[(at + label.Length)..], out int count, out _) ? count : null;
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            return null;
+            return _status.TryRead(thread) ? _status.Filters : 0;
         }
     }
 
@@ -66,7 +74,7 @@ internal sealed class SendFilter(CallInjector injector)
             const int PrivateAnonymous = 0x22;
             const int SetModeFilter = 1;
             const int AllThreads = 1;
-            owner._attempted[thread] = true;
+            owner._attempted[thread] = false;
 
             // The stack of a goroutine may be too small for the program.
             yield return original.Call(SystemCall.Map, 0, PageBytes, ReadWrite, PrivateAnonymous, -1, 0);
@@ -80,6 +88,10 @@ internal sealed class SendFilter(CallInjector injector)
             if (Tracee.TryWriteMemory(thread, page, [Code.Length, page + (2 * sizeof(long)), .. Code]))
             {
                 yield return original.Call(SystemCall.Filter, SetModeFilter, AllThreads, page);
+
+                // The call needs no_new_privs or CAP_SYS_ADMIN (seccomp_prepare_filter). If another thread has its own
+                // filter, it fails with that thread's ID (seccomp_attach_filter).
+                owner._attempted[thread] = Result == 0;
             }
 
             yield return original.Call(SystemCall.Unmap, page, PageBytes);

@@ -62,5 +62,22 @@ internal sealed record SharedMapping(ByteRange Addresses, long Offset, bool IsWr
     internal static bool CanWrite(int process, ulong inode) =>
         List(process)?.Exists(mapping => mapping.IsWritable && mapping.Inode == inode) == true;
 
+    /// <summary>Returns whether a process could make such a mapping writable without an intercepted call.</summary>
+    /// <remarks>A link in <c>map_files</c> has the access mode of the descriptor that was mapped.</remarks>
+    internal static bool HasUnwatched(int process, ulong inode) =>
+        List(process)
+            ?.Exists(mapping =>
+                mapping.Inode == inode
+                && !WatchedAddresses.Contains(mapping.Addresses)
+                && Linux.TryExamine(
+                    Encoding.ASCII.GetBytes(
+                        $"/proc/{process}/map_files/{mapping.Addresses.From:x}-{mapping.Addresses.To:x}\0"
+                    ),
+                    isLink: true,
+                    out FileStatus link
+                )
+                && link.IsOwnerWritable
+            ) == true;
+
     private static long ParseHex(string text) => long.Parse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 }

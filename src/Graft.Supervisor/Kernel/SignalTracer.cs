@@ -153,16 +153,20 @@ internal sealed unsafe class SignalTracer(
     {
         // PTRACE_EVENTMSG_SYSCALL_EXIT.
         const int Exit = 2;
-        if (
-            Tracee.ReadEventMessage(thread) != Exit
-            || !Tracee.TryReadCall(thread, out Registers registers)
-            || registers.IsRestarting
-        )
+        if (!Tracee.TryReadCall(thread, out Registers registers) || registers.IsRestarting)
         {
             return;
         }
 
-        if (injector.Find(thread) is null)
+        if (Tracee.ReadEventMessage(thread) != Exit)
+        {
+            Notification call = registers.ToCall(thread);
+            if ((SystemCall)call.Number is SystemCall.SendMessage or SystemCall.SendMessages)
+            {
+                stepper.OnSending(call);
+            }
+        }
+        else if (injector.Find(thread) is null)
         {
             stepper.OnCallEnded(thread, registers);
         }

@@ -35,6 +35,8 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
 
     internal SendFilter Sends { get; } = new(injector);
 
+    internal CallInjector Injector => injector;
+
     internal bool StepsAll => _stepsAll;
 
     /// <summary>Returns whether a call writes with O_SYNC, O_DSYNC, RWF_SYNC or RWF_DSYNC.</summary>
@@ -86,7 +88,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     internal bool TryBlockSignals(CallListener listener, in Notification call) =>
         injector.Find(call.Process) is null && injector.TryRequest(listener, call, new Repetition());
 
-    /// <summary>Steps all threads of a traced process, until it has no untracked synchronous descriptor.</summary>
+    /// <summary>Steps all threads of a traced process, until no synchronous descriptor requires that.</summary>
     /// <param name="process">The process.</param>
     /// <param name="opener">The thread whose suspended call may create the descriptor, or null if it exists.</param>
     internal void StepProcess(int process, int? opener)
@@ -131,15 +133,13 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     internal void OnSending(Notification call)
     {
         // An unreplicated file counts too, because it can be renamed while no process has the descriptor.
-        if (ProcessFolder.IsHidden(call.Process) || SentDescriptors.List(call).Exists(IsSynchronousFile))
+        if (
+            ProcessFolder.IsHidden(call.Process)
+            || SentDescriptors.List(call).Exists(descriptor => IsSynchronousFile(call.Process, descriptor))
+        )
         {
             StepAll();
         }
-
-        bool IsSynchronousFile(int descriptor) =>
-            IsSynchronous(call.Process, descriptor)
-            && ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
-            && file.Kind == FileKind.Regular;
     }
 
     /// <summary>Begins to step a thread that has stopped for a signal or an event, if that is needed.</summary>
@@ -157,7 +157,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
                 || (
                     mayBeNew
                     && _stopped.Threads == 1
-                    && (ListUntracked(thread).Count > 0 || ProcessFolder.IsHidden(thread))
+                    && (ListUnwatched(thread).Count > 0 || ProcessFolder.IsHidden(thread))
                 )
             )
         )
@@ -207,6 +207,17 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     private static bool IsSynchronous(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.Synchronous) != 0;
 
+    private static bool IsSynchronousFile(int thread, int descriptor) =>
+        IsSynchronous(thread, descriptor)
+        && ProcessFolder.TryExamine(thread, descriptor, out FileStatus file)
+        && file.Kind == FileKind.Regular;
+
+    // Without the SendFilter, only stepping shows that a process sends a descriptor, even a tracked one.
+    private List<int> ListUnwatched(int thread) =>
+        Sends.Covers(thread)
+            ? ListUntracked(thread)
+            : ProcessFolder.ListNumbers(thread, "/fd"u8).FindAll(descriptor => IsSynchronousFile(thread, descriptor));
+
     // No thread can duplicate and close a descriptor during the search, because it would stop between those calls.
     private bool NeedsStepping(int process, in Notification ended)
     {
@@ -226,7 +237,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
                 && (known < 0 || !IsSynchronous(ended.Process, known))
             )
             {
-                if (ListUntracked(ended.Process) is [int found, ..])
+                if (ListUnwatched(ended.Process) is [int found, ..])
                 {
                     _processes[process] = found;
                 }

@@ -12,6 +12,7 @@ internal sealed class RunningCalls(ThreadStops stops)
     private const int UntracedMilliseconds = 50;
 
     private readonly Dictionary<int, Call> _calls = [];
+    private readonly Dictionary<int, RunningRename> _renames = [];
     private (int Thread, int Number) _current;
     private int _pruneAt;
 
@@ -24,6 +25,26 @@ internal sealed class RunningCalls(ThreadStops stops)
         RemoveStopped();
         Remove(call.Process);
         _current = (call.Process, call.Number);
+
+        // This call may change the paths that show the outcome of another thread's rename.
+        foreach ((int thread, RunningRename rename) in _renames)
+        {
+            if (rename.HasMoved())
+            {
+                _renames.Remove(thread);
+            }
+            else
+            {
+                TryRemove(thread, _calls[thread]);
+            }
+        }
+    }
+
+    /// <summary>Records that the current call, a rename, is about to continue.</summary>
+    internal void BeginRename(RunningRename rename)
+    {
+        Begin();
+        _renames[_current.Thread] = rename;
     }
 
     /// <summary>Records that the current call is about to continue.</summary>
@@ -113,6 +134,11 @@ internal sealed class RunningCalls(ThreadStops stops)
     {
         bool isRemoved = _calls.Remove(thread, out Call call);
         call.File?.OnCallEnded(call.Events);
+        if (_renames.Remove(thread, out RunningRename? rename) && !rename.HasMoved())
+        {
+            rename.OnFailed();
+        }
+
         return isRemoved;
     }
 

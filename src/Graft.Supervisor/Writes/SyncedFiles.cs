@@ -39,6 +39,11 @@ internal sealed class SyncedFiles(
         _mapped.Add(file.Identity.Number);
     }
 
+    /// <summary>Records an <c>mprotect</c> or <c>mremap</c>, after which the mappings may be written.</summary>
+    /// <remarks>With a length of 0, <c>mremap</c> duplicates a mapping.</remarks>
+    internal void OnMappingChange(in Notification call) =>
+        ReportMemory(call.Process, ByteRange.OfArguments(call.Argument0, Math.Max(1, call.Argument1)));
+
     internal void Forget(FileIdentity file) => _mapped.Remove(file.Number);
 
     /// <summary>Returns false if a descriptor is certainly not of a replicated directory or ordinary file.</summary>
@@ -82,7 +87,7 @@ internal sealed class SyncedFiles(
     private static bool HasOtherName(ReadOnlySpan<byte> path, in FileStatus status) =>
         status.LinkCount > 1 || IsDeleted(path);
 
-    private static bool IsMappable(int thread, int descriptor) =>
+    internal static bool IsMappable(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.ReadWrite) != 0;
 
     private static bool IsDeleted(ReadOnlySpan<byte> path) => path.EndsWith(" (deleted)"u8);
@@ -121,13 +126,6 @@ internal sealed class SyncedFiles(
         }
 
         WrittenFile? file = files.Find(status.Identity);
-        if (
-            file is { HasReadOnlyMapping: true, IsMapped: false }
-            && SharedMapping.CanWrite(call.Process, status.Identity.Number)
-        )
-        {
-            OnMap(call.Process, file);
-        }
 
         // No record shows the mappings of a hidden process, or of a descriptor that came over a socket.
         bool mayBeMapped =
@@ -219,7 +217,7 @@ internal sealed class SyncedFiles(
             }
         }
 
-        // A mapping may have been writable for a while, because mprotect isn't intercepted.
+        // A mapping may have been writable for a while, and not every mprotect is intercepted.
         inodes.UnionWith(
             files.All.Where(static file => file.HasReadOnlyMapping).Select(static file => file.Identity.Number)
         );

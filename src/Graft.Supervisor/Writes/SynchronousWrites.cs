@@ -25,6 +25,22 @@ internal sealed class SynchronousWrites(
         "The application has sent an O_SYNC or O_DSYNC descriptor over a socket, or uses one in a process that Graft "
         + "can't inspect. Graft now checks every system call, which slows down the application until it restarts. To "
         + "avoid that, make the application use fsync.";
+    private const string Unfiltered =
+        "A process of the application has opened a file for synchronous writes, and Graft can't add a seccomp filter "
+        + "to it, usually because it has its own filter or has dropped its privileges. Graft checks every system call "
+        + "of that process while the file is open, which is slow. Use --run-as, or make the application use fsync.";
+    private const string UntracedSends =
+        "The application has opened a file for synchronous writes, and Graft isn't tracing it. If it sends that "
+        + "descriptor over a Unix socket, the receiver's writes don't wait for replication. Allow ptrace for graft run "
+        + "and remove GRAFT_RUN_TRACE=off, or make the application use fsync.";
+    private const string HiddenFlags =
+        "An openat2 call failed with \"Function not implemented\", because Graft can't inspect the process, and so "
+        + "can't read the call's flags. Most programs then use openat. Otherwise, run all processes as the same user "
+        + "with --run-as, or give the container the SYS_PTRACE capability.";
+    private const string RefusedAttribute =
+        "The application tried to make a replicated file or directory synchronous (chattr +S or +D). Its changes "
+        + "couldn't wait for replication, so the call failed with \"Operation not supported\". Make the application "
+        + "use fsync, or exclude the path.";
 
     private readonly CallerStatus _caller = new();
     private readonly CallerPath _path = new();
@@ -33,12 +49,35 @@ internal sealed class SynchronousWrites(
     private bool _hasOpened;
     private bool _hasWarned;
 
-    /// <summary>Records an open of any file. Returns true if the call will arrive again.</summary>
-    internal bool TryRestartOpen(in Notification call)
+    /// <summary>Records an open of any file. Returns true if the call has failed or will arrive again.</summary>
+    internal bool TryHandleOpen(in Notification call)
     {
-        bool isSynchronous = (OpenArguments.Read(call).Flags & Linux.Synchronous) != 0;
+        int flags = OpenArguments.Read(call).Flags;
+        if (flags == 0 && (SystemCall)call.Number == SystemCall.OpenAt2 && ProcessFolder.IsHidden(call.Process))
+        {
+            Refuse(call, Linux.NoSystemCall, HiddenFlags);
+            return true;
+        }
+
+        bool isSynchronous = (flags & Linux.Synchronous) != 0;
         _hasOpened |= isSynchronous;
-        return isSynchronous && stepper.Sends.TryInstall(listener, call);
+        return isSynchronous && (stepper.Sends.TryInstall(listener, call) || TryStepUnfiltered(call));
+    }
+
+    /// <summary>Refuses an <c>ioctl</c> that would make a replicated file or directory synchronous.</summary>
+    internal bool TryRefuseAttribute(in Notification call)
+    {
+        int descriptor = unchecked((int)call.Argument0);
+        bool isRefused =
+            SyncAttributes.AreSetBy(call)
+            && ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus status)
+            && synced.MayBeReplicated(call.Process, descriptor, status);
+        if (isRefused)
+        {
+            Refuse(call, Linux.NotSupported, RefusedAttribute);
+        }
+
+        return isRefused;
     }
 
     internal void WarnIfSlowed()
@@ -144,6 +183,32 @@ internal sealed class SynchronousWrites(
             );
     }
 
+    // Steps an opener that lacks the SendFilter. Returns true if its call will arrive again.
+    private bool TryStepUnfiltered(in Notification call)
+    {
+        if (!_caller.TryRead(call.Process) || ProcessFolder.IsHidden(call.Process))
+        {
+            return false;
+        }
+
+        if (_caller.Tracer != stops.Tracer)
+        {
+            report(UntracedSends);
+            return false;
+        }
+
+        if (stepper.Sends.Covers(call.Process))
+        {
+            return false;
+        }
+
+        // The pending stop could make the kernel discard the response, after the supervisor has created the file.
+        bool mustStop = !stepper.IsStepped(call.Process);
+        report(Unfiltered);
+        stepper.StepProcess(_caller.Process, call.Process);
+        return mustStop && stops.TryRestart(listener, call);
+    }
+
     // Steps a thread's process if it is traced.
     private bool TryRefuse(in Notification call, int thread, int? opener)
     {
@@ -162,11 +227,11 @@ internal sealed class SynchronousWrites(
         return true;
     }
 
-    private void Refuse(in Notification call)
+    private void Refuse(in Notification call, int error = Linux.NotSupported, string explanation = Untraced)
     {
-        if (listener.Finish(call.Id, Linux.NotSupported))
+        if (listener.Finish(call.Id, error))
         {
-            report(Untraced);
+            report(explanation);
         }
     }
 }

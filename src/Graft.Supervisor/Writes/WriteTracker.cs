@@ -24,6 +24,7 @@ internal sealed class WriteTracker : IDisposable
     private readonly PacedWrites _writes;
     private readonly ProgramPause _pause;
     private readonly IncomingFiles _incoming;
+    private readonly WatchedAddresses _addresses;
     private readonly FileWatches _watches = new();
     private readonly CallerPath _path = new();
     private readonly Queue<Notification> _held = [];
@@ -44,6 +45,7 @@ internal sealed class WriteTracker : IDisposable
         _running = new RunningCalls(stops);
         _files = new WrittenFiles(_running, roots, _watches);
         (_stepper, _isHeld) = (stepper, listener.IsHeld);
+        _addresses = new WatchedAddresses(stepper.Injector);
         _mounts = new RootMounts(roots);
         _synced = new SyncedFiles(_files, databases, roots, _mounts, node, report);
         _syncs = new HeldSyncs(() => node.SendBarrier(BarrierKind.Sync), RespondToSync, TimeProvider.System);
@@ -146,6 +148,8 @@ internal sealed class WriteTracker : IDisposable
 
         switch ((SystemCall)call.Number)
         {
+            case SystemCall.Control when _synchronous.TryRefuseAttribute(call):
+                return true;
             case SystemCall.Write or SystemCall.WriteAt or SystemCall.WriteVector or SystemCall.WriteVectorAt:
             case SystemCall.WriteVectorAt2 or SystemCall.SendFile or SystemCall.Control or SystemCall.Seek:
             case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
@@ -158,7 +162,15 @@ internal sealed class WriteTracker : IDisposable
             case SystemCall.FileTruncate or SystemCall.Allocate:
                 return TryHandleFile(call, call.Argument0);
             case SystemCall.Open or SystemCall.OpenAt or SystemCall.OpenAt2:
-                return _synchronous.TryRestartOpen(call);
+                return _synchronous.TryHandleOpen(call);
+            case SystemCall.Protect or SystemCall.ProtectWithKey or SystemCall.Remap:
+                _synced.OnMappingChange(call);
+                return false;
+            case SystemCall.Filter:
+            case SystemCall.ProcessControl when unchecked((uint)call.Argument0) == SendFilter.SetSeccomp:
+                _stepper.Sends.OnAddingFilter(call.Process);
+                _listener.Continue(call.Id);
+                return true;
             case SystemCall.LandlockRestrict:
                 _hasSandbox = true;
                 return false;
@@ -324,6 +336,9 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
+    /// <inheritdoc cref="RunningCalls.BeginRename"/>
+    internal void BeginRename(RunningRename rename) => _running.BeginRename(rename);
+
     /// <summary>Records that a file or directory gets a new name, or refuses the link or rename.</summary>
     internal bool TryRefuseNewName(in Notification call, FileIdentity file, CallerPath from, CallerPath to)
     {
@@ -408,8 +423,7 @@ internal sealed class WriteTracker : IDisposable
                 _running.Begin(file);
                 break;
             case SystemCall.Map:
-                file.HasReadOnlyMapping = true;
-                break;
+                return TryPlaceMapping(call, descriptor, file);
             case SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
                 break;
             case var _ when !_writes.TryAdmit(call, descriptor, status, file):
@@ -418,6 +432,20 @@ internal sealed class WriteTracker : IDisposable
         }
 
         return false;
+    }
+
+    // Returns true if a read-only mmap will arrive again.
+    private bool TryPlaceMapping(in Notification call, int descriptor, WrittenFile file)
+    {
+        file.HasReadOnlyMapping = true;
+        if (file.IsMapped || WatchedAddresses.IsPlaced(call) || !SyncedFiles.IsMappable(call.Process, descriptor))
+        {
+            return false;
+        }
+
+        bool isRestarted = _addresses.TryPlace(_listener, call);
+        file.IsMapped = !isRestarted;
+        return isRestarted;
     }
 
     private WrittenFile? FindFile(int thread, int descriptor, in FileStatus status) =>

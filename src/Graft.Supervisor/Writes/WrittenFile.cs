@@ -52,7 +52,7 @@ internal sealed class WrittenFile(FileIdentity identity)
     /// <summary>Whether one appender is a redirected stream, which appends only while it is at the end.</summary>
     internal bool HasStream { get; private set; }
 
-    /// <summary>Whether the file has ever had a writable shared mapping.</summary>
+    /// <summary>Whether the file may ever have had a writable shared mapping.</summary>
     internal bool IsMapped { get; set; }
 
     /// <summary>Whether the file has had a shared mapping that <c>mprotect</c> could make writable.</summary>

@@ -173,6 +173,10 @@ internal sealed class WrittenFiles(RunningCalls running, RunRoots roots, FileWat
             {
                 (file.IsMapped, file.Mapper) = (true, process);
             }
+            else if (isInRun && SharedMapping.HasUnwatched(process, identity.Number))
+            {
+                (file.IsMapped, file.HasReadOnlyMapping) = (true, true);
+            }
         }
 
         _nextSearch = started + ((Stopwatch.GetTimestamp() - started) * SearchPauseFactor);

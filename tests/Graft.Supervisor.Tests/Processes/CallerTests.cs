@@ -81,7 +81,11 @@ public sealed class CallerTests : IDisposable
             "./hidden",
             "-c",
             """
-            import mmap, os, sys
+            import ctypes, mmap, os, sys
+            def openat2(flags):
+                how, size = (ctypes.c_long * 3)(flags), ctypes.c_long(24)
+                if ctypes.CDLL(None, use_errno=True).syscall(437, -100, b"data/b", how, size) < 0:
+                    raise OSError(ctypes.get_errno(), "")
             os.mkdir("data/d"); f = open("data/d/a", "w+"); f.truncate(9); m = mmap.mmap(f.fileno(), 0)
             for line in sys.stdin:
                 m[0] += 1
@@ -102,6 +106,7 @@ public sealed class CallerTests : IDisposable
         }
 
         Assert.Equal(6, node.Barriers);
+        Assert.Equal($"{Linux.NoSystemCall}", node.Ask("openat2(os.O_WRONLY | os.O_SYNC)"));
     }
 
     [Fact]

@@ -28,6 +28,14 @@ public sealed class SyncTests : IDisposable
                 _exit(ctypes.get_errno())
             socket.send_fds(a, [b"x"], [0, new("data/a", flags)])
             if error := wait()[1] >> 8: raise OSError(error, "")
+        def sandbox():
+            allow = L(0x7FFF0000_00000006)
+            check(libc.prctl(38, L(1), L(0), L(0), L(0)))
+            check(libc.prctl(22, L(2), (L * 2)(1, ctypes.addressof(allow))))
+        libc.mmap.restype = libc.mremap.restype = L
+        def view(f, at=0): return L(libc.mmap(L(at), L(4096), 1, 1, f, L(0)))
+        def poke(m):
+            check(libc.mprotect(m, L(4096), 3)); ctypes.memset(m.value, 1, 1); check(libc.mprotect(m, L(4096), 1))
         environ["LC_ALL"] = "C"
         for line in sys.stdin:
             if fork() == 0:
@@ -123,6 +131,7 @@ public sealed class SyncTests : IDisposable
         node.HoldBarriers(false);
         node.WaitFor(() => node.Output == "ok\n");
         Assert.Equal("0123456789", string.Concat(File.ReadAllText(path).Order()));
+        Assert.Contains(node.Found, static found => found.Text.Contains("Unix socket", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -291,6 +300,87 @@ public sealed class SyncTests : IDisposable
         );
 
         Assert.Equal("ok", outcome);
+    }
+
+    [Theory]
+    [InlineData("sandbox()")]
+    [InlineData("p = Pool(1); p.submit(sandbox).result()")]
+    [InlineData("chmod('.', 0o755); chmod('data', 0o777); getuid() or setuid(4000)")]
+    [InlineData("sandbox(); f = new('data/a', O_DSYNC); new = lambda *_: f; fork() and (wait(), _exit(0))")]
+    public void A_sent_descriptor_waits_although_no_filter_can_be_added_to_its_sender(string setup)
+    {
+        using NodeDouble node = Start();
+        node.IsRefusing = true;
+
+        Assert.Equal("EIO", node.Ask($"{setup}; pass_and_write(O_DSYNC)"));
+    }
+
+    [Theory]
+    [InlineData("sandbox(); close(new('data/a', O_DSYNC | O_EXCL))")]
+    [InlineData("new('data/a', O_DSYNC); fork() and (wait(), _exit(0)); new('data/b', O_DSYNC)")]
+    [InlineData("view(new('data/a'))")]
+    public void Changing_the_protection_of_other_memory_does_not_wait(string setup)
+    {
+        using NodeDouble node = Start();
+
+        string outcome = node.Ask(
+            $"{setup}; m = view(new('other')); [poke(m) for _ in range(5000)]; "
+                + "assert resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw < 2500"
+        );
+
+        Assert.Equal("ok", outcome);
+    }
+
+    [Theory]
+    [InlineData("view(f)", true, false)]
+    [InlineData("poke(view(f))", true, true)]
+    [InlineData("poke(view(f))", false, true)]
+    [InlineData("poke(view(f, 1 << 40))", true, true)]
+    [InlineData("view(new('other'), 0x4100_0020_0000); poke(view(f))", true, true)]
+    [InlineData("poke(L(libc.mremap(view(f), L(4096), L(4096), 3, L(1 << 40))))", true, true)]
+    public void A_sync_reports_a_read_only_mapping_if_it_was_writable(string use, bool isTracing, bool isReported)
+    {
+        _folder.IsTracing = isTracing;
+        using NodeDouble node = Start();
+        Assert.Equal("ok", node.Ask($"f = new('data/a', O_EXCL); {use}; fsync(open('data', O_RDONLY))"));
+        node.Synced.Clear();
+
+        Assert.Equal("ok", node.Ask("fsync(open('data/a', O_RDONLY))"));
+
+        Assert.Equal(isReported, node.Synced.Count > 0);
+    }
+
+    [Theory]
+    [InlineData("new('data/a'), 0x40086602, (L * 4)(8)")]
+    [InlineData("open('data', O_RDONLY), 0x40086602, (L * 4)(0x10000)")]
+    [InlineData("open('data', O_RDONLY), 0x401C5820, (L * 4)(0x20)")]
+    public void The_application_cannot_make_a_replicated_file_synchronous(string arguments)
+    {
+        using NodeDouble node = Start();
+
+        Assert.Equal("ENOTSUP", node.Ask($"check(libc.ioctl({arguments}))"));
+
+        node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("chattr", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Only_a_failed_rename_of_a_directory_is_retracted()
+    {
+        using NodeDouble node = Start();
+
+        // The kernel rejects the unknown flag, which the supervisor can't foresee.
+        string outcome = node.Ask(
+            "mkdir('data/a'); rename('data/a', 'data/b'); mkdir('data/a'); "
+                + "libc.renameat2(-100, b'data/b', -100, b'data/c', 1 << 30); rename('data/b', 'data/d'); "
+                + "fsync(open('data', O_RDONLY))"
+        );
+
+        Assert.Equal("ok", outcome);
+        Assert.Equal(
+            ["RenamingTo data/b", "RenamingTo data/c", "RenameFailed data/b", "RenamingTo data/d"],
+            node.Hints.Where(static hint => hint.Kind is HintKind.RenamingTo or HintKind.RenameFailed)
+                .Select(static hint => $"{hint.Kind} {hint.Path}")
+        );
     }
 
     private NodeDouble Start()

@@ -122,6 +122,16 @@ public sealed class WriteTrackingTests : IDisposable
     }
 
     [Fact]
+    public void A_sync_covers_a_briefly_writable_mapping_of_an_untracked_descriptor()
+    {
+        Run("f = os.open('data/old', os.O_RDWR); libc.mmap.restype = P = ctypes.c_void_p; L = ctypes.c_long");
+        Assert.Equal("unknown", Written("m = libc.mmap(None, L(65536), 1, 1, os.dup2(f, 9), L(0)); os.close(9)"));
+        Run("os.pwrite(f, b'x', 5); libc.mprotect(P(m), L(65536), 3); ctypes.memset(m + 4096, 1, 10)");
+
+        Assert.Equal("0-", Written("libc.mprotect(P(m), L(65536), 1); os.fsync(f)"));
+    }
+
+    [Fact]
     public void A_removed_mapping_hides_neither_its_own_writes_nor_later_ones_from_outside()
     {
         Run("f = os.open('data/old', os.O_RDWR); libc.mmap.restype = P = ctypes.c_void_p; L = ctypes.c_long");
