@@ -17,14 +17,16 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     private readonly Dictionary<TreePath, Root> _roots = [];
     private readonly SharedFileSystems? _shared;
+    private readonly SynchronousFiles? _synchronous;
 
     /// <summary>Opens and locks the directories, and creates missing ones.</summary>
     /// <param name="roots">The directories.</param>
-    /// <param name="isReplicated">Whether the directories must be on local file systems.</param>
+    /// <param name="isReplicated">Whether the directories must be suitable for replication.</param>
     /// <exception cref="IOException">A directory can't be used. The message gives the reason.</exception>
     internal LinuxLocalTree(IEnumerable<ProgramRoot> roots, bool isReplicated = true)
     {
         _shared = isReplicated ? new SharedFileSystems() : null;
+        _synchronous = isReplicated ? new SynchronousFiles() : null;
         try
         {
             foreach (ProgramRoot root in roots)
@@ -67,7 +69,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
         using Descriptor opened = Open(directory, FileCalls.ReadOnly | DirectoryFlags, "list");
-        if (opened.IsValid && _shared?.Check(opened.Number, () => Describe(directory)) is { } problem)
+        if (opened.IsValid && CheckDirectory(opened.Number, () => Describe(directory)) is { } problem)
         {
             throw new IOException(problem);
         }
@@ -105,6 +107,12 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         {
             file.Dispose();
             return null;
+        }
+
+        if (file is not null && _synchronous?.Check(opened.Number, () => Describe(path)) is { } problem)
+        {
+            file.Dispose();
+            throw new IOException(problem);
         }
 
         return file;
@@ -275,6 +283,9 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     private LinuxFile ToFile(Descriptor opened, TreePath path) =>
         new(opened.Number, _roots[path.Root].Device, () => Describe(path));
 
+    private string? CheckDirectory(int descriptor, Func<string> describe) =>
+        _shared?.Check(descriptor, describe) ?? _synchronous?.Check(descriptor, describe);
+
     private int OpenRoot(string path)
     {
         try
@@ -289,7 +300,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         int root = FileCalls.Open(FileCalls.WorkingDirectory, Encoding.UTF8.GetBytes(path), FileCalls.DirectoryOnly);
         string? problem =
             root < 0 ? $"Could not open the directory {path}: {Linux.Describe(Linux.Error)}."
-            : _shared?.Check(root, () => path) is { } shared ? shared
+            : CheckDirectory(root, () => path) is { } unsuitable ? unsuitable
             : !FileCalls.TryLock(root)
                 ? $"Another Graft node is using the directory {path}. Each node needs its own copy of the directory."
             : null;
