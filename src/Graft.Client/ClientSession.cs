@@ -185,7 +185,6 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
 
     private async Task<ulong?> OpenAsync()
     {
-        BlockedCaller.Leave();
         byte[] lifetime = BitConverter.GetBytes(options.SessionLifetime.Ticks);
         try
         {

@@ -21,12 +21,14 @@ public sealed class GraftClient : IAsyncDisposable
     // The maximum size of a write request, excluding the command.
     private const int HeaderBytesMax = 64;
 
+    private static readonly TimeSpan SynchronousCloseTimeout = TimeSpan.FromSeconds(1);
+
     private readonly ClientOptions _options;
     private readonly TimeProvider _time;
     private readonly Nodes _nodes;
     private readonly LeaderCalls _leader;
     private readonly ReadCalls _reads;
-    private readonly ClientSession _session;
+    private readonly PerCallMode<ClientSession> _sessions;
     private int _hasWritten;
 
     /// <summary>Creates a client. No connection is opened until the first call.</summary>
@@ -38,11 +40,12 @@ public sealed class GraftClient : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         seams ??= ClientSeams.OfMachine();
+        seams = seams with { Time = ClientTime.Of(seams.Time) };
         (_options, _time) = (options, seams.Time);
         _nodes = new Nodes(options, seams);
         _leader = new LeaderCalls(options, _time, _nodes);
         _reads = new ReadCalls(options, _nodes, _leader);
-        _session = new ClientSession(options, _time, _nodes, _leader);
+        _sessions = new(() => new ClientSession(options, _time, _nodes, _leader));
         Roster = new Roster(
             (method, body, timeout, cancellation) => SendOnceAsync(method, body, timeout, cancellation),
             _time
@@ -117,9 +120,10 @@ public sealed class GraftClient : IAsyncDisposable
             }
         }
 
+        ClientSession session = _sessions.Current;
         while (true)
         {
-            WriteOptions numbered = await _session.NumberAsync(deadline, cancellation);
+            WriteOptions numbered = await session.NumberAsync(deadline, cancellation);
             bool isUnresolved = false;
             try
             {
@@ -128,7 +132,7 @@ public sealed class GraftClient : IAsyncDisposable
             catch (RejectedException expired) when (expired.Reason == RejectReason.SessionExpired && !deadline.IsOver)
             {
                 // A rejection means that the write had no effect, so retry in a new session.
-                _session.Forget(numbered.Session);
+                session.Forget(numbered.Session);
             }
             catch (UnknownOutcomeException)
             {
@@ -137,7 +141,7 @@ public sealed class GraftClient : IAsyncDisposable
             }
             finally
             {
-                _session.Release(numbered, isUnresolved);
+                session.Release(numbered, isUnresolved);
             }
         }
     }
@@ -181,12 +185,12 @@ public sealed class GraftClient : IAsyncDisposable
         try
         {
             WriteResult result = await SendAsync(WriteForm.Fence, name, default, deadline, cancellation);
-            _session.Release(name, isUnresolved: false);
+            ReleaseResolved(name);
             return result;
         }
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced || Planted.UnansweredMeansNever)
         {
-            _session.Release(name, isUnresolved: false);
+            ReleaseResolved(name);
             if (WriteOrigin.Of(Cluster, _options.Group).IsForeignSingle(write.Session))
             {
                 throw UnknownOutcomeException.OfOtherOrigin(write);
@@ -433,8 +437,28 @@ public sealed class GraftClient : IAsyncDisposable
         }
 
         _nodes.IsDisposed = true;
-        await _session.DisposeAsync();
+        TimeSpan timeout = BlockingContext.IsCurrent ? SynchronousCloseTimeout : Timeout.InfiniteTimeSpan;
+        try
+        {
+            await CloseAsync().WaitAsync(timeout, _time, CancellationToken.None);
+        }
+        catch (TimeoutException)
+        {
+            // Closing the sockets of asynchronous calls needs the thread pool, and continues in the background.
+        }
+    }
+
+    private async Task CloseAsync()
+    {
+        await _sessions.ForBothAsync(static session => session.DisposeAsync());
         await _nodes.DisposeAsync();
+    }
+
+    // A session ignores the writes of other sessions.
+    private void ReleaseResolved(in WriteOptions write)
+    {
+        _sessions.Synchronous.Release(write, isUnresolved: false);
+        _sessions.Asynchronous.Release(write, isUnresolved: false);
     }
 
     // Assigns the ID of a single-write session, or returns null if a regular session is needed. The session must

@@ -15,7 +15,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly SharedRun<Discovery> _discovering = new();
+    private readonly PerCallMode<SharedRun<Discovery>> _discovering = new(static () => new());
 
     /// <summary>The reason that the last failed discovery found no leader, for use in error messages.</summary>
     internal string Why { get; private set; } = "No node has responded yet.";
@@ -128,7 +128,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     {
         try
         {
-            return await _discovering.JoinAsync(DiscoverOnceAsync).WaitAsync(deadline.Left, time, cancellation);
+            return await _discovering.Current.JoinAsync(DiscoverOnceAsync).WaitAsync(deadline.Left, time, cancellation);
         }
         catch (TimeoutException)
         {
@@ -160,8 +160,6 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private async Task<Discovery> DiscoverOnceAsync()
     {
-        BlockedCaller.Leave();
-
         // Yield, so that discovery doesn't run under the lock that joining callers take.
         await Task.Yield();
         GroupInfo? best = null;

@@ -11,7 +11,7 @@ internal sealed class NodeChannel : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Nodes _nodes;
-    private readonly CallLine _line;
+    private readonly PerCallMode<CallLine> _lines;
     private readonly BackOff _backOff;
     private readonly TimeProvider _time;
     private NodeId? _node;
@@ -25,7 +25,7 @@ internal sealed class NodeChannel : IAsyncDisposable
     internal NodeChannel(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
     {
         (_nodes, _node, _address, _backOff, _time) = (nodes, node, address, backOff, time);
-        _line = new CallLine(OpenAsync, address.ToString(), time);
+        _lines = new(() => new CallLine(OpenAsync, address.ToString(), time));
     }
 
     /// <summary>The node's ID, or null for a seed that hasn't responded yet.</summary>
@@ -60,7 +60,10 @@ internal sealed class NodeChannel : IAsyncDisposable
     /// <summary>The node's name for error messages, or else the address.</summary>
     internal string Name => Volatile.Read(ref _name) is { Length: > 0 } name ? name : Address.ToString();
 
-    internal bool IsOpen => _line.IsOpen;
+    /// <summary>Whether the connection that the current call would use is open.</summary>
+    internal bool IsOpen => _lines.Current.IsOpen;
+
+    internal bool IsAnyOpen => _lines.Synchronous.IsOpen || _lines.Asynchronous.IsOpen;
 
     /// <summary>
     /// The remaining back-off after failed connection attempts, or zero if the node may be tried now.
@@ -124,7 +127,7 @@ internal sealed class NodeChannel : IAsyncDisposable
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         CancellationToken cancellation
-    ) => _line.CallAsync(method, group, body, timeout, hops: 0, cancellation);
+    ) => _lines.Current.CallAsync(method, group, body, timeout, hops: 0, cancellation);
 
     /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
     internal ValueTask<CallReply> ReadAsync(
@@ -133,9 +136,9 @@ internal sealed class NodeChannel : IAsyncDisposable
         TimeSpan timeout,
         TimeSpan extension,
         CancellationToken cancellation
-    ) => _line.CallWithExtensionAsync(CallMethod.Read, group, body, timeout, extension, hops: 0, cancellation);
+    ) => _lines.Current.CallWithExtensionAsync(CallMethod.Read, group, body, timeout, extension, hops: 0, cancellation);
 
-    public ValueTask DisposeAsync() => _line.DisposeAsync();
+    public ValueTask DisposeAsync() => _lines.ForBothAsync(static line => line.DisposeAsync());
 
     private async Task<CallConnection> OpenAsync()
     {

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Graft.Network;
 using Microsoft.EntityFrameworkCore.Migrations;
 
 namespace Graft.EntityFrameworkCore;
@@ -50,7 +51,8 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
     private MigrationLock(IHistoryRepository history, DbConnection connection, string since)
     {
         (_history, _connection, _since) = (history, connection, since);
-        _renewing = Task.Run(RenewAsync, CancellationToken.None);
+        using BlockingContext.Scope scope = BlockingContext.Share();
+        _renewing = RenewAsync();
     }
 
     IHistoryRepository IMigrationsDatabaseLock.HistoryRepository => _history;
@@ -82,7 +84,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
                     return new MigrationLock(history, connection, since);
                 }
 
-                await Task.Delay(Poll, cancellation);
+                await Task.Delay(Poll, ClientTime.Instance, cancellation);
             }
         }
         catch
@@ -114,7 +116,7 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
             return;
         }
 
-        await _released.CancelAsync();
+        StopRenewing();
         await _renewing;
         try
         {
@@ -136,8 +138,8 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
         }
     }
 
-#pragma warning disable VSTHRD002 // Migrate() is synchronous. The work runs on other threads and never needs this one.
-    private static T Wait<T>(Func<Task<T>> work) => Task.Run(work, CancellationToken.None).GetAwaiter().GetResult();
+#pragma warning disable VSTHRD002 // Migrate() is synchronous. The task has completed.
+    private static T Wait<T>(Func<Task<T>> work) => BlockedCaller.Run(work).GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
 
     private static async Task<object?> ExecuteAsync(
@@ -159,9 +161,12 @@ internal sealed class MigrationLock : IMigrationsDatabaseLock
         return await command.ExecuteScalarAsync(cancellation);
     }
 
+    // CancelAsync would need the thread pool.
+    private void StopRenewing() => _released.Cancel();
+
     private async Task RenewAsync()
     {
-        using var timer = new PeriodicTimer(Renewal);
+        using var timer = new PeriodicTimer(Renewal, ClientTime.Instance);
         try
         {
             while (await timer.WaitForNextTickAsync(_released.Token))

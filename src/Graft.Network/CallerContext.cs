@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
+using Graft.Network;
 
 namespace Graft;
 
@@ -9,8 +10,8 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// <c>ConfigureAwait(false)</c> would also leave a simulation's context. Instead, each entry point hides the caller's
-/// context from everything that it calls, unless that context drives a simulation. <c>CallerContextTests</c> checks
-/// the entry points of all packages.
+/// context from everything that it calls, unless that context drives a simulation or is a
+/// <see cref="BlockingContext"/>. <c>CallerContextTests</c> checks the entry points of all packages.
 /// </remarks>
 internal static class CallerContext
 {
@@ -40,7 +41,7 @@ internal static class CallerContext
     internal static Scope Suspend()
     {
         SynchronizationContext? callers = SynchronizationContext.Current;
-        if (Simulation is null)
+        if (callers is not BlockingContext && Simulation is null)
         {
             // Without a context, an await would resume on the current task scheduler.
             SynchronizationContext.SetSynchronizationContext(

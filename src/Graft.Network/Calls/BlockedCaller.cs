@@ -1,42 +1,31 @@
 namespace Graft.Network;
 
-/// <summary>
-/// A thread that waits in a synchronous method, and meanwhile runs the continuations of that method's calls. The
-/// responses then need no thread of the pool, all of which may be waiting in such methods.
-/// </summary>
+/// <summary>A thread that waits in a synchronous method, and meanwhile runs that method's continuations.</summary>
 /// <remarks>
-/// A synchronization context would also be captured by work that outlives the method, such as a connection's read
-/// loop. Code that other callers share, or that belongs to the application, must call <see cref="Leave"/> first.
+/// Work that outlives the method continues in <see cref="BlockingContext.Shared"/>. Application code may block on a
+/// task, so it must run after <see cref="Leave"/> or in <see cref="Suspend"/>.
 /// </remarks>
-internal sealed class BlockedCaller
+internal sealed class BlockedCaller : BlockingContext
 {
-    private static readonly AsyncLocal<BlockedCaller?> Flowing = new();
-
     private readonly Lock _gate = new();
-    private readonly Queue<PendingCall> _ended = new();
+    private readonly Queue<(SendOrPostCallback Callback, object? State)> _posted = new();
     private TaskCompletionSource? _wake;
     private bool _hasReturned;
 
-    /// <summary>The caller for which the current code runs, if any.</summary>
-    internal static BlockedCaller? Current => Flowing.Value;
-
-    /// <summary>Detaches the rest of an <c>async</c> method from the blocked caller.</summary>
-    internal static void Leave() => Flowing.Value = null;
+    /// <summary>
+    /// Detaches the rest of an <c>async</c> method from the blocked caller. Later awaits may need the thread pool.
+    /// </summary>
+    internal static void Leave() => _ = Suspend();
 
     /// <summary>Detaches the current code from the blocked caller until the scope is disposed.</summary>
-    internal static Scope Suspend()
-    {
-        var scope = new Scope(Current);
-        Leave();
-        return scope;
-    }
+    internal static Scope Suspend() => SwitchTo(IsCurrent ? null : Current);
 
     /// <summary>Starts work, and returns its task once that has completed.</summary>
     internal static TTask Run<TTask>(Func<TTask> work)
         where TTask : Task =>
         TaskScheduler.Current == TaskScheduler.Default ? RunHere(work) : RunOnDefaultScheduler(work);
 
-    // Under another scheduler, CallerContext would post each continuation to the pool. The task runs on this thread.
+    // Under another scheduler, code that leaves this context would resume there. The task runs on this thread.
     private static TTask RunOnDefaultScheduler<TTask>(Func<TTask> work)
         where TTask : Task
     {
@@ -50,16 +39,15 @@ internal sealed class BlockedCaller
     private static TTask RunHere<TTask>(Func<TTask> work)
         where TTask : Task
     {
-        using CallerContext.Scope scope = CallerContext.Suspend();
-        BlockedCaller? outer = Flowing.Value;
         var caller = new BlockedCaller();
-        Flowing.Value = caller;
+        using Scope scope = SwitchTo(CallerContext.Simulation ?? caller);
         try
         {
             TTask task = work();
-            while (caller.Take(task) is { } call)
+            while (caller.Take(task) is var (callback, state))
             {
-                call.ResumeHere();
+                SetSynchronizationContext(caller);
+                callback(state);
             }
 
 #pragma warning disable MA0100 // The task has completed.
@@ -68,45 +56,42 @@ internal sealed class BlockedCaller
         }
         finally
         {
-            Flowing.Value = outer;
-
-            // Calls remain only after an exception, such as an interrupt of the thread.
-            while (caller.Take(Task.CompletedTask) is { } call)
+            // Continuations remain only after an exception, such as an interrupt of the thread.
+            while (caller.Take(Task.CompletedTask) is var (callback, state))
             {
-                call.ResumeElsewhere();
+                Shared.Post(callback, state);
             }
         }
     }
 
-    /// <summary>Hands over a call that has its outcome. Returns false if the thread no longer waits.</summary>
-    internal bool TryResume(PendingCall call)
+    public override void Post(SendOrPostCallback d, object? state)
     {
         TaskCompletionSource? wake;
         lock (_gate)
         {
             if (_hasReturned)
             {
-                return false;
+                Shared.Post(d, state);
+                return;
             }
 
-            _ended.Enqueue(call);
+            _posted.Enqueue((d, state));
             wake = _wake;
         }
 
         wake?.TrySetResult();
-        return true;
     }
 
-    // Waits for the next call to resume. Returns null once the work has completed.
-    private PendingCall? Take(Task work)
+    // Waits for the next continuation. Returns null once the work has completed.
+    private (SendOrPostCallback Callback, object? State)? Take(Task work)
     {
         while (true)
         {
             lock (_gate)
             {
-                if (_ended.TryDequeue(out PendingCall? call))
+                if (_posted.Count > 0)
                 {
-                    return call;
+                    return _posted.Dequeue();
                 }
 
                 if (work.IsCompleted)
@@ -123,11 +108,5 @@ internal sealed class BlockedCaller
             Task.WaitAny([work, _wake.Task], CancellationToken.None);
 #pragma warning restore VSTHRD002
         }
-    }
-
-    /// <summary>Attaches the current code to the caller again when disposed.</summary>
-    internal readonly ref struct Scope(BlockedCaller? caller)
-    {
-        public void Dispose() => Flowing.Value = caller;
     }
 }

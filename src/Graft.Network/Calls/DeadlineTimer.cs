@@ -77,6 +77,9 @@ internal sealed class DeadlineTimer : IAsyncDisposable
         return late;
     }
 
+    /// <summary>Releases the timer without waiting for a running callback.</summary>
+    internal void Stop() => _timer.Dispose();
+
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
     private void OnTimer()

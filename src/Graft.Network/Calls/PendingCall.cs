@@ -27,9 +27,6 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
     /// <summary>How long the request keeps running after <see cref="Deadline"/>.</summary>
     internal TimeSpan Extension { get; init; }
 
-    /// <summary>The thread that waits for the call in a synchronous method, if any.</summary>
-    internal BlockedCaller? Caller { get; init; }
-
     /// <summary>Disposed when the caller takes the outcome.</summary>
     internal CancellationTokenRegistration Cancellation { private get; set; }
 
@@ -51,10 +48,7 @@ internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadlin
     internal void Fail(Exception exception)
     {
         _failure = exception;
-        if (Caller?.TryResume(this) != true)
-        {
-            ResumeElsewhere();
-        }
+        ResumeElsewhere();
     }
 
     private void Resume()

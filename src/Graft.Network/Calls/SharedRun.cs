@@ -27,6 +27,7 @@ public sealed class SharedRun<T>
         {
             if (_running is null || _running.IsCompleted)
             {
+                using BlockingContext.Scope scope = BlockingContext.Share();
                 _running = start();
             }
 

@@ -8,7 +8,7 @@ namespace Graft.Network;
 /// A socket stream for one reader and one writer at a time, whose continuations normally run on
 /// <see cref="SocketPoller"/> threads. Under load, and after an abort or a cancellation, they run on the thread pool.
 /// </summary>
-internal sealed class PolledStream : Stream, IThreadPoolWorkItem
+internal sealed class PolledStream : SocketStream, IThreadPoolWorkItem
 {
     private readonly SocketPoller _poller;
     private readonly Socket _socket;
@@ -37,9 +37,6 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
 
     internal SafeSocketHandle Handle { get; }
 
-    /// <summary>The first byte that was read, or null if none has been read yet.</summary>
-    internal byte? First { get; private set; }
-
     /// <summary>
     /// Returns whether load is low enough for the poller thread to handle events inline. If null, events are always
     /// handled inline.
@@ -50,20 +47,6 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     internal bool IsServedHere => IsQuiet is null || IsQuiet();
 
     private bool IsAborted => Volatile.Read(ref _isAborted);
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -90,8 +73,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         }
     }
 
-    /// <exception cref="SocketException">The connection attempt failed.</exception>
-    internal async ValueTask ConnectAsync(EndPoint target, CancellationToken cancellation)
+    internal override async ValueTask ConnectAsync(EndPoint target, CancellationToken cancellation)
     {
         try
         {
@@ -124,26 +106,7 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
     internal async ValueTask WaitWritableAsync(CancellationToken cancellation) =>
         await _write.WaitAsync(default, cancellation);
 
-    public override void Flush() { }
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <summary>Closes the socket. Pending operations fail on another thread.</summary>
-    internal void Abort()
+    internal override void Abort()
     {
         lock (_gate)
         {
@@ -159,12 +122,6 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
         _socket.Dispose();
         _read.EndElsewhere(ToException(SocketError.OperationAborted));
         _write.EndElsewhere(ToException(SocketError.OperationAborted));
-    }
-
-    protected override void Dispose(bool disposing)
-    {
-        Abort();
-        base.Dispose(disposing);
     }
 
     /// <summary>Runs <see cref="OnEvents"/> on the thread pool.</summary>
@@ -267,12 +224,6 @@ internal sealed class PolledStream : Stream, IThreadPoolWorkItem
 
     private static ValueTask<int> EndAsync(int count, Exception? failure) =>
         failure is null ? new ValueTask<int>(count) : ValueTask.FromException<int>(failure);
-
-    private static IOException ToException(SocketError error)
-    {
-        var cause = new SocketException((int)error);
-        return new IOException(cause.Message, cause);
-    }
 
     /// <summary>The pending read or write of one direction.</summary>
     private sealed class Transfer(PolledStream stream, uint readiness) : IValueTaskSource<int>

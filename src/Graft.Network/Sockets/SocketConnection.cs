@@ -21,7 +21,7 @@ internal sealed class SocketConnection : IConnection
     private readonly CertificateFiles? _certificates;
     private readonly NodeAddress? _dialed;
 
-    private readonly PolledStream? _polled;
+    private readonly SocketStream? _transport;
 
     // Cached because a closed socket no longer reports the remote endpoint.
     private readonly EndPoint? _remote;
@@ -33,18 +33,16 @@ internal sealed class SocketConnection : IConnection
     /// <param name="tls">The TLS options, or null for plain TCP.</param>
     /// <param name="certificates">The certificates; required with <paramref name="tls"/>.</param>
     /// <param name="dialed">The dialed address, or null for an accepted connection.</param>
-    /// <param name="polled">
-    /// The socket's stream if the socket uses <see cref="SocketPoller"/>, or null to use .NET's asynchronous sockets.
-    /// </param>
+    /// <param name="transport">The socket's stream, or null to use .NET's asynchronous sockets.</param>
     internal SocketConnection(
         Socket socket,
         TlsOptions? tls,
         CertificateFiles? certificates,
         NodeAddress? dialed,
-        PolledStream? polled
+        SocketStream? transport
     )
     {
-        (_socket, _tls, _certificates, _dialed, _polled) = (socket, tls, certificates, dialed, polled);
+        (_socket, _tls, _certificates, _dialed, _transport) = (socket, tls, certificates, dialed, transport);
         _remote = socket.RemoteEndPoint;
     }
 
@@ -63,7 +61,7 @@ internal sealed class SocketConnection : IConnection
             return;
         }
 
-        _stream = _polled ?? (Stream)new NetworkStream(_socket, ownsSocket: true);
+        _stream = _transport ?? (Stream)new NetworkStream(_socket, ownsSocket: true);
         if (
             _tls is not null
             && (!_tls.AllowsPlain || _dialed is not null || await PeekAsync(cancellation) is Nothing or TlsHandshake)
@@ -77,9 +75,9 @@ internal sealed class SocketConnection : IConnection
 
     public void Abort()
     {
-        if (_polled is not null)
+        if (_transport is not null)
         {
-            _polled.Abort();
+            _transport.Abort();
         }
         else
         {
@@ -112,10 +110,10 @@ internal sealed class SocketConnection : IConnection
     // Waits for the first byte and returns it, leaving the byte in the socket's buffer.
     private async Task<int> PeekAsync(CancellationToken cancellation)
     {
-        if (_polled is not null)
+        if (_transport is PolledStream polled)
         {
-            await _polled.WaitReadableAsync(cancellation);
-            return _polled.Peek() ?? Nothing;
+            await polled.WaitReadableAsync(cancellation);
+            return polled.Peek() ?? Nothing;
         }
 
         byte[] first = new byte[1];
@@ -143,7 +141,7 @@ internal sealed class SocketConnection : IConnection
 
         // Start the peek before TLS reads, which would consume the byte.
         bool mayBePlain = tls.AllowsPlain && _dialed is not null;
-        Task<int>? firstByte = mayBePlain && _polled is null ? PeekAsync(cancellation) : null;
+        Task<int>? firstByte = mayBePlain && _transport is null ? PeekAsync(cancellation) : null;
         try
         {
             if (_dialed is { } address)
@@ -177,8 +175,8 @@ internal sealed class SocketConnection : IConnection
             await secure.DisposeAsync();
             bool isPlain =
                 firstByte is not null ? await IsPlainAsync(firstByte)
-                : mayBePlain ? _polled!.First is not (TlsHandshake or TlsAlert)
-                : _dialed is not null && _polled?.First is not (null or TlsHandshake or TlsAlert);
+                : mayBePlain ? _transport!.First is not (TlsHandshake or TlsAlert)
+                : _dialed is not null && _transport?.First is not (null or TlsHandshake or TlsAlert);
             if (isPlain && exception is not OperationCanceledException)
             {
                 throw new NoTlsException($"{RemoteName} does not use TLS.", exception);

@@ -58,12 +58,16 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
     )
     {
         Socket? socket = null;
-        PolledStream? polled = null;
+        SocketStream? stream = null;
         try
         {
-            if (SocketPoller.Shared is { } poller)
+            if (BlockingContext.IsCurrent)
             {
-                (socket, polled) = await ConnectAsync(poller, address, cancellation);
+                (socket, stream) = await ConnectAsync(static each => new BlockingStream(each), address, cancellation);
+            }
+            else if (SocketPoller.Shared is { } poller)
+            {
+                (socket, stream) = await ConnectAsync(each => new PolledStream(poller, each), address, cancellation);
             }
             else
             {
@@ -72,7 +76,7 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
                 await socket.ConnectAsync(address.Host, address.Port, cancellation);
             }
 
-            var connection = new SocketConnection(socket, tls, _certificates, address, polled);
+            var connection = new SocketConnection(socket, tls, _certificates, address, stream);
             await connection.OpenAsync(cancellation);
             return connection;
         }
@@ -99,38 +103,50 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
     }
 
     // Equivalent to Socket.ConnectAsync, but without .NET's socket threads.
-    private static async ValueTask<(Socket Socket, PolledStream Stream)> ConnectAsync(
-        SocketPoller poller,
+    private static async ValueTask<(Socket Socket, SocketStream Stream)> ConnectAsync(
+        Func<Socket, SocketStream> createStream,
         NodeAddress address,
         CancellationToken cancellation
     )
     {
         IPAddress[] targets = IPAddress.TryParse(address.Host, out IPAddress? ip)
             ? [ip]
+            : BlockingContext.IsCurrent ? await ResolveOnOwnThreadAsync(address.Host).WaitAsync(cancellation)
             : await Dns.GetHostAddressesAsync(address.Host, cancellation);
         SocketException? failure = null;
         foreach (IPAddress target in targets)
         {
-            var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            var stream = new PolledStream(poller, socket);
+            SocketStream? stream = null;
             try
             {
+                // Fails for an IPv6 address if the machine has only IPv4.
+                var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+                stream = createStream(socket);
                 await stream.ConnectAsync(new IPEndPoint(target, address.Port), cancellation);
                 return (socket, stream);
             }
             catch (SocketException exception)
             {
-                stream.Abort();
+                stream?.Abort();
                 failure = exception;
             }
             catch
             {
-                stream.Abort();
+                stream?.Abort();
                 throw;
             }
         }
 
         throw failure ?? new SocketException((int)SocketError.HostNotFound);
+    }
+
+    // The asynchronous lookup uses the thread pool, and the synchronous one can't be canceled.
+    private static async Task<IPAddress[]> ResolveOnOwnThreadAsync(string host)
+    {
+        await Task.Yield();
+        return Resolve();
+
+        IPAddress[] Resolve() => Dns.GetHostAddresses(host);
     }
 
     /// <inheritdoc/>

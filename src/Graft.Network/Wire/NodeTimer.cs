@@ -7,8 +7,8 @@ namespace Graft.Network;
 /// A timer whose callback runs on a node thread, or on the timer thread itself, instead of the thread pool.
 /// </summary>
 /// <remarks>
-/// One thread serves all of these timers. There are few: one for each node's deadlines, one per peer link, and one for
-/// each batch of responses whose callers are being resumed.
+/// One thread serves all of these timers. There are few: one for each node's deadlines, one per peer link, one for
+/// each batch of responses whose callers are being resumed, and those of a client's synchronous calls.
 /// </remarks>
 internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
 {
