@@ -61,6 +61,9 @@ public sealed class GraftClient : IAsyncDisposable
     /// <summary>Gets the ID of the cluster. Zero until a node has responded, unless the options specify one.</summary>
     public ClusterId Cluster => _nodes.Cluster;
 
+    /// <inheritdoc cref="Nodes.IsReplaced"/>
+    internal bool IsReplaced => _nodes.IsReplaced;
+
     /// <summary>
     /// Replicates a command and returns the state machine's result. The command is applied at most once, even if the
     /// client has to resend the request.

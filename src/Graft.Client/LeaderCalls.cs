@@ -147,9 +147,9 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// </exception>
     internal void ThrowIfForeign(WriteFate? fate = null)
     {
-        if (nodes.PermanentRejection is { } foreign && fate is null or { MayBeDone: false })
+        if (nodes.FindRejection() is { } foreign && fate is null or { MayBeDone: false })
         {
-            throw new RejectedException(foreign.Reason, foreign.Message);
+            throw foreign;
         }
     }
 

@@ -13,6 +13,7 @@ internal sealed class NodeChannel : IAsyncDisposable
     private readonly Nodes _nodes;
     private readonly PerCallMode<CallLine> _lines;
     private readonly BackOff _backOff;
+    private readonly BackOff _loginBackOff;
     private readonly TimeProvider _time;
     private NodeId? _node;
     private NodeAddress _address;
@@ -20,11 +21,13 @@ internal sealed class NodeChannel : IAsyncDisposable
     private long _failedAt;
     private TimeSpan _pause;
     private IOException? _lastError;
+    private RefusalCode? _refusal;
     private string _name = "";
 
     internal NodeChannel(Nodes nodes, NodeId? node, NodeAddress address, BackOff backOff, TimeProvider time)
     {
         (_nodes, _node, _address, _backOff, _time) = (nodes, node, address, backOff, time);
+        _loginBackOff = nodes.NewLoginBackOff();
         _lines = new(() => new CallLine(OpenAsync, address.ToString(), time));
     }
 
@@ -52,10 +55,18 @@ internal sealed class NodeChannel : IAsyncDisposable
     }
 
     /// <summary>
-    /// The error to report if this node is no longer used, because the node belongs to another cluster or rejects this
-    /// client's credential. Null otherwise.
+    /// Why the node refused the last connection attempt, or null if it didn't, or if that refusal may be outdated.
     /// </summary>
-    internal RejectedException? Foreign { get; private set; }
+    internal (RefusalCode Code, string Message)? Refusal
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _refusal is { } code ? (code, _lastError!.Message) : null;
+            }
+        }
+    }
 
     /// <summary>The node's name for error messages, or else the address.</summary>
     internal string Name => Volatile.Read(ref _name) is { Length: > 0 } name ? name : Address.ToString();
@@ -104,7 +115,19 @@ internal sealed class NodeChannel : IAsyncDisposable
         }
     }
 
-    internal bool IsUsable => Foreign is null && (IsOpen || NotBefore == TimeSpan.Zero);
+    internal bool IsUsable => IsOpen || NotBefore == TimeSpan.Zero;
+
+    /// <summary>Ends the back-off after a rejected login, because another node has accepted the login.</summary>
+    internal void ForgetRejectedLogin()
+    {
+        lock (_gate)
+        {
+            if (_refusal == RefusalCode.Unauthorized)
+            {
+                (_refusal, _pause) = (null, TimeSpan.Zero);
+            }
+        }
+    }
 
     /// <summary>Records the node's name, which is empty if the node has none.</summary>
     internal void SetName(string name) => Volatile.Write(ref _name, name);
@@ -146,6 +169,12 @@ internal sealed class NodeChannel : IAsyncDisposable
 
         // Yield so that the code below, which takes other locks, doesn't run under the lock of CallLine.
         await Task.Yield();
+        lock (_gate)
+        {
+            // The node may delay this login, and callers should wait for its outcome.
+            _refusal = null;
+        }
+
         try
         {
             CallConnection connection = await CallConnection.OpenAsync(
@@ -167,15 +196,21 @@ internal sealed class NodeChannel : IAsyncDisposable
 
             if (_nodes.OnConnected(this, connection.Server) is { } foreign)
             {
-                Foreign = new RejectedException(RejectReason.OtherCluster, foreign);
+                lock (_gate)
+                {
+                    // Only a seed gets here. It must accept a node of our own cluster later.
+                    _node = null;
+                }
+
                 await connection.DisposeAsync();
-                throw new IOException(foreign);
+                throw new HelloRefusedException(connection.Address, foreign);
             }
 
             lock (_gate)
             {
-                _pause = TimeSpan.Zero;
+                (_refusal, _pause) = (null, TimeSpan.Zero);
                 _backOff.Reset();
+                _loginBackOff.Reset();
             }
 
             return connection;
@@ -191,14 +226,9 @@ internal sealed class NodeChannel : IAsyncDisposable
     {
         lock (_gate)
         {
-            Foreign = (failure as HelloRefusedException)?.Refusal.Code switch
-            {
-                RefusalCode.OtherCluster => new RejectedException(RejectReason.OtherCluster, failure.Message),
-                RefusalCode.Unauthorized => new RejectedException(RejectReason.Unauthorized, failure.Message),
-                _ => Foreign,
-            };
-
-            (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(_backOff), failure);
+            _refusal = (failure as HelloRefusedException)?.Refusal.Code;
+            BackOff backOff = _refusal == RefusalCode.Unauthorized ? _loginBackOff : _backOff;
+            (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(backOff), failure);
             if (_alternativeAddress is { } other)
             {
                 (_address, _alternativeAddress) = (other, _address);

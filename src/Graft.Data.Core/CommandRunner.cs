@@ -104,7 +104,7 @@ internal sealed class CommandRunner
 
     /// <exception cref="InvalidOperationException">The connection isn't open.</exception>
     internal static GraftConnection Open(GraftConnection? connection, string operation) =>
-        connection is { State: ConnectionState.Open }
+        connection is { State: not ConnectionState.Closed }
             ? connection
             : throw new InvalidOperationException($"{operation} can only be called when the connection is open.");
 
@@ -167,7 +167,13 @@ internal sealed class CommandRunner
         }
         catch (Exception failed) when (FailureMap.CanMap(failed))
         {
+            work.Connection?.RecordFailure();
             throw FailureMap.Of(failed);
+        }
+        catch (GraftSqlException)
+        {
+            work.Connection?.RecordFailure();
+            throw;
         }
         finally
         {

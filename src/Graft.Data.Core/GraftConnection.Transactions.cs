@@ -152,6 +152,7 @@ public sealed partial class GraftConnection
             }
             catch (Exception failed) when (FailureMap.CanMap(failed) || failed is GraftSqlException)
             {
+                RecordFailure();
                 if (!isCommit && !session.IsInTransaction)
                 {
                     Complete(transaction);
@@ -193,16 +194,22 @@ public sealed partial class GraftConnection
             throw new ArgumentException($"The IsolationLevel '{level}' is not supported.", nameof(level));
         }
 
-        await session.BeginAsync(
-            level switch
-            {
-                IsolationLevel.Snapshot => TransactionMode.Concurrent,
-                IsolationLevel.ReadUncommitted => TransactionMode.Deferred,
-                _ => TransactionMode.Immediate,
-            },
-            Session.TimeoutOf(DefaultTimeout),
-            cancellation
-        );
+        TransactionMode mode = level switch
+        {
+            IsolationLevel.Snapshot => TransactionMode.Concurrent,
+            IsolationLevel.ReadUncommitted => TransactionMode.Deferred,
+            _ => TransactionMode.Immediate,
+        };
+        try
+        {
+            await session.BeginAsync(mode, Session.TimeoutOf(DefaultTimeout), cancellation);
+        }
+        catch (GraftSqlException)
+        {
+            RecordFailure();
+            throw;
+        }
+
         return _transaction = new GraftTransaction(this);
     }
 

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Coordination;
 
@@ -17,15 +18,23 @@ internal sealed class MemberCaller(Func<CancellationToken, ValueTask<GraftNode>>
 
     public int CommandBytesMax => Volatile.Read(ref _group)?.CommandBytesMax ?? DefaultBytesMax;
 
-    public async ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
-        await (await FindAsync(cancellation)).WriteAsync(command, default, cancellation);
+    public async ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
+    {
+        // A node's connections and loops must not capture the context of a synchronous call.
+        BlockedCaller.Leave();
+        return await (await FindAsync(cancellation)).WriteAsync(command, default, cancellation);
+    }
 
     public async ValueTask<QueryResult> QueryAsync(
         ReadOnlyMemory<byte> query,
         ReadConsistency consistency,
         TimeSpan timeout,
         CancellationToken cancellation
-    ) => await (await FindAsync(cancellation)).QueryAsync(query, consistency, timeout, cancellation);
+    )
+    {
+        BlockedCaller.Leave();
+        return await (await FindAsync(cancellation)).QueryAsync(query, consistency, timeout, cancellation);
+    }
 
     /// <summary>Returns the group, for operations that only a member can perform.</summary>
     /// <exception cref="RejectedException">The node did not start in time, or will not start.</exception>

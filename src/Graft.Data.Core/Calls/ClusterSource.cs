@@ -20,6 +20,7 @@ internal sealed class ClusterSource(
 
     private readonly Lock _gate = new();
     private readonly List<Cluster> _clusters = [];
+    private readonly LoginAttempts _logins = new(time ?? TimeProvider.System, seams?.Seed ?? (ulong)Random.Shared.NextInt64());
 
     // Session consistency must outlast an unpooled client. A log index is meaningful only in its own cluster.
     private readonly ConcurrentDictionary<ClusterId, StrongBox<ulong>> _lastWrites = new();
@@ -86,7 +87,7 @@ internal sealed class ClusterSource(
 
         await using (own)
         {
-            await own.ConnectAsync(Timeout, cancellation);
+            await _logins.ConnectAsync(own, Timeout, cancellation);
             own.LastWrite = _lastWrites.GetOrAdd(own.Id, own.LastWrite);
             own.TryUse();
             return own;
@@ -140,7 +141,7 @@ internal sealed class ClusterSource(
         Cluster other = Make();
         try
         {
-            await other.ConnectAsync(Timeout, cancellation);
+            await _logins.ConnectAsync(other, Timeout, cancellation);
         }
         catch
         {

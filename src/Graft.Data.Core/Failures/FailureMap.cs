@@ -42,6 +42,11 @@ internal static class FailureMap
             TransactionRefusedException refused => Of(refused.Failure),
             UnknownOutcomeException unknown => OfUnknown(unknown),
             ReadFailedException read => Make(Busy, read.Message, read.Reason != RejectReason.Superseded),
+            RejectedException { Reason: RejectReason.OtherCluster } => Make(
+                CannotOpen,
+                $"{thrown.Message} If the cluster was rebuilt, open the connection again.",
+                false
+            ),
             RejectedException rejected => Make(CodeOf(rejected.Reason), rejected.Message, IsTransient(rejected.Reason)),
             SqlFormatException formatError => Make(
                 Error,
@@ -78,7 +83,7 @@ internal static class FailureMap
             RejectReason.DiskFull => Full,
             RejectReason.TooLarge => TooBig,
             RejectReason.Unauthorized => Authorization,
-            RejectReason.OtherCluster or RejectReason.NoSuchGroup or RejectReason.Removed => CannotOpen,
+            RejectReason.NoSuchGroup or RejectReason.Removed => CannotOpen,
             RejectReason.Malformed => Error,
             _ => Busy,
         };
