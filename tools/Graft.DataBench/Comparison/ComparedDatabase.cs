@@ -73,9 +73,9 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
         ];
         TimeSpan processorTime = cluster.ProcessorTime;
         long start = Stopwatch.GetTimestamp();
-        List<double>[] latencies = await Task.WhenAll(
-            clients.Select(client => Task.Run(() => LoopAsync(client), stop))
-        );
+        List<double>[] latencies = workload.IsBurst
+            ? [await Bursts.RunAsync(workload, clients, seconds, stop)]
+            : await Task.WhenAll(clients.Select(client => Task.Run(() => LoopAsync(client), stop)));
         TimeSpan elapsed = Stopwatch.GetElapsedTime(start);
         return new Measurement(
             [.. latencies.SelectMany(static some => some)],

@@ -89,6 +89,20 @@ internal sealed class SqlClient(int id, DbConnection connection, Ledger ledger)
         }
     }
 
+    /// <summary>Runs a transaction with synchronous calls.</summary>
+    internal void RunTransaction(params Statement[] statements)
+    {
+        using DbTransaction transaction = connection.BeginTransaction(Isolation);
+        foreach (Statement statement in statements)
+        {
+            using DbCommand command = CreateCommand(statement);
+            command.Transaction = transaction;
+            command.ExecuteScalar();
+        }
+
+        transaction.Commit();
+    }
+
     private static void ExpectOneRow(int rows, Statement statement)
     {
         if (rows != 1)

@@ -45,6 +45,8 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         new("batch", "TPC-B in one batch", TransferInBatchAsync),
         new("queue", "Job queue, claim in a transaction", ClaimInTransactionAsync) { UsesJobs = true },
         new("queue-statement", "Job queue, claim in one statement", ClaimInStatementAsync) { UsesJobs = true },
+        new("burst", "Synchronous burst", QueueIncrementAsync) { IsBurst = true },
+        new("burst-8", "Synchronous burst, 8 pool threads", QueueIncrementAsync) { IsBurst = true, PoolThreadsMax = 8 },
     ];
 
     internal bool UsesLease { get; private init; }
@@ -52,6 +54,11 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
     internal bool IsOptimistic { get; private init; }
 
     internal bool UsesJobs { get; private init; }
+
+    /// <summary>Whether all clients start their operations together, and then wait for the slowest one.</summary>
+    internal bool IsBurst { get; private init; }
+
+    internal int? PoolThreadsMax { get; private init; }
 
     /// <summary>The workload that PostgreSQL runs instead, because this one only changes an option of Graft.</summary>
     internal Workload? Base { get; private init; }
@@ -102,6 +109,17 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         });
         client.Ledger.AddIncrement();
     }
+
+    // All clients update one row. A failed transaction isn't retried, and fails the benchmark.
+    private static Task QueueIncrementAsync(SqlClient client) =>
+        Task.Run(() =>
+        {
+            client.RunTransaction(
+                new("SELECT n FROM counters WHERE id = 0"),
+                new("UPDATE counters SET n = n + 1 WHERE id = 0")
+            );
+            client.Ledger.AddIncrement();
+        });
 
     private static async Task TransferAsync(SqlClient client)
     {
