@@ -61,6 +61,9 @@ internal sealed class DataWorld
 
     internal SqliteDatabase DatabaseAt(string node) => new(Nodes.Nodes[node].Group(), _machines[node]);
 
+    /// <summary>Deletes the data of a stopped node.</summary>
+    internal void Wipe(string node) => (_disks[node], Nodes.Disks[node]) = (new MemoryDisk(), new MemoryDisk());
+
     internal Task DelayAsync(double milliseconds) => Nodes.World.DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
 
     /// <summary>

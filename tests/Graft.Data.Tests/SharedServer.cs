@@ -11,12 +11,13 @@ public sealed class SharedServer : IAsyncLifetime
 {
     private GraftTestServer? _server;
 
-    public string ConnectionString => _server!.ConnectionString;
+    public string ConnectionString { get; internal set; } = "";
 
     public async ValueTask InitializeAsync()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         _server = await GraftTestServer.StartAsync(cancellation: cancellation);
+        ConnectionString = _server.ConnectionString;
 
         // The tests run in parallel, so one test's open transaction must not delay the others.
         await _server.Server.Database.SetClusterSettingAsync(

@@ -20,7 +20,10 @@ internal sealed class ClusterSource(
 
     private readonly Lock _gate = new();
     private readonly List<Cluster> _clusters = [];
-    private readonly LoginAttempts _logins = new(time ?? TimeProvider.System, seams?.Seed ?? (ulong)Random.Shared.NextInt64());
+    private readonly LoginAttempts _logins = new(
+        time ?? TimeProvider.System,
+        seams?.Seed ?? (ulong)Random.Shared.NextInt64()
+    );
 
     // Session consistency must outlast an unpooled client. A log index is meaningful only in its own cluster.
     private readonly ConcurrentDictionary<ClusterId, StrongBox<ulong>> _lastWrites = new();

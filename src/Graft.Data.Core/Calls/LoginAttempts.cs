@@ -4,7 +4,7 @@ using Graft.Network;
 
 namespace Graft.Data;
 
-/// <summary>Backs off rejected logins across the new clients of a data source, which know nothing of each other.</summary>
+/// <summary>Backs off rejected logins across the new clients of a data source, which share no state.</summary>
 internal sealed class LoginAttempts(TimeProvider time, ulong seed)
 {
     private readonly Lock _gate = new();

@@ -109,8 +109,8 @@ public sealed class SocketNetwork : INetwork, ICertificateSource
         CancellationToken cancellation
     )
     {
-        IPAddress[] targets = IPAddress.TryParse(address.Host, out IPAddress? ip)
-            ? [ip]
+        IPAddress[] targets =
+            IPAddress.TryParse(address.Host, out IPAddress? ip) ? [ip]
             : BlockingContext.IsCurrent ? await ResolveOnOwnThreadAsync(address.Host).WaitAsync(cancellation)
             : await Dns.GetHostAddressesAsync(address.Host, cancellation);
         SocketException? failure = null;

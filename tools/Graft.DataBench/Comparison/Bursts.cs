@@ -3,7 +3,7 @@ using Graft.Bench;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>Starts one operation of every client at once, as a web server does for requests that arrive together.</summary>
+/// <summary>Starts one operation of every client at once, like web requests that arrive together.</summary>
 internal static class Bursts
 {
     /// <summary>Repeats the burst until the time is up.</summary>
