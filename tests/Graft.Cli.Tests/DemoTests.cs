@@ -33,10 +33,7 @@ public sealed class DemoTests
         var watch = new ClusterChanges(id => id.ToString());
         _ = watch.Observe(Noon, View(1, 1)).Concat(watch.Observe(Noon, null)).Count();
 
-        Assert.Equal(
-            ["n1 is the leader (term 1; no leader for about 700 ms)"],
-            watch.Observe(Noon.AddMilliseconds(700), View(1, 1))
-        );
+        Assert.Equal(["n1 is still the leader (term 1)"], watch.Observe(Noon.AddMilliseconds(700), View(1, 1)));
     }
 
     [Fact]

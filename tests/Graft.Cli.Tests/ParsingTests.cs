@@ -47,9 +47,9 @@ public sealed class ParsingTests
     [InlineData("--limit: expected a positive number, found 0", "query", "--limit", "0", "SELECT 1")]
     [InlineData("-p: expected name=value, found 'ada'", "command", "-p", "ada", "SELECT 1")]
     [InlineData("try: graft start 127.0.0.1:7005 --bootstrap", "start", "--port", "7005")]
-    [InlineData("try: graft start localhost:7005 -c a:1", "start", "--port=7005", "--host", "localhost", "-c", "a:1")]
+    [InlineData("try: graft start [::1]:7005 ...", "start", "--port=7005", "--host", "::1", "-c", "a:1")]
     [InlineData("to choose a node, use -c HOST:PORT", "status", "--port", "7005")]
-    [InlineData("try: graft status --config graft.yml", "status", "-c", "graft.yml")]
+    [InlineData("'graft.db' has no port", "status", "-c", "graft.db")]
     [InlineData("no help found for 'qury'", "help", "qury")]
     [InlineData("unsupported shell 'csh'", "completion", "csh")]
     [InlineData("missing argument for graft completion: shell", "completion")]
@@ -65,14 +65,24 @@ public sealed class ParsingTests
     }
 
     [Theory]
-    [InlineData("start", "app.db")]
-    [InlineData("status", "-c", "app.db")]
-    public async Task A_database_file_in_place_of_an_address_gets_advice(params string[] typed)
+    [InlineData("graft restore", "app.db", "start")]
+    [InlineData("graft status --config", "graft.yml", "status", "-c")]
+    public async Task A_file_in_place_of_an_address_gets_advice(string advice, string name, params string[] typed)
     {
-        TestTerminal graft = await new TestTerminal().ExpectAsync(2, typed);
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-parsing-");
+        try
+        {
+            string file = Path.Join(directory.FullName, name);
+            await File.WriteAllTextAsync(file, "", TestContext.Current.CancellationToken);
 
-        Assert.Contains("graft restore app.db", graft.Talk, StringComparison.Ordinal);
-        Assert.DoesNotContain("app.db:", graft.Talk, StringComparison.Ordinal);
+            TestTerminal graft = await new TestTerminal().ExpectAsync(2, [.. typed, file]);
+
+            Assert.Contains($"{advice} {ShellWord.Of(file)}", graft.Talk, StringComparison.Ordinal);
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
     }
 
     [Fact]

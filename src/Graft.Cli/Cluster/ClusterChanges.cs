@@ -42,13 +42,17 @@ internal sealed class ClusterChanges(Func<NodeId, string> nameOf)
             yield break;
         }
 
-        if (_isLost || _leadership != (view.Leader, view.Term))
+        if (_leadership != (view.Leader, view.Term))
         {
             string gap = _leadership is null
                 ? ""
                 : "; no leader for about "
                     + $"{Durations.Format(TimeSpan.FromMilliseconds(Math.Round((now - _seen).TotalMilliseconds)))}";
             yield return $"{nameOf(view.Leader)} is the leader (term {view.Term.Value}{gap})";
+        }
+        else if (_isLost)
+        {
+            yield return $"{nameOf(view.Leader)} is still the leader (term {view.Term.Value})";
         }
 
         (_leadership, _seen, _isLost) = ((view.Leader, view.Term), now, false);

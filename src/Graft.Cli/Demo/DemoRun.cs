@@ -57,35 +57,19 @@ internal sealed class DemoRun : IAsyncDisposable
     {
         Directory.CreateDirectory(_nodes[0].Archive);
         Print($"Starting a temporary {_nodes.Length}-node cluster in {_directory} ...\n");
-        NodeAddress first = FreePort(_port);
-        Task bootstrap = _nodes[0].StartAsync(first, null, cancellation);
-        if (first.Port == 0)
-        {
-            // The other nodes can start at the same time only if they know the first node's address.
-            await bootstrap;
-            first = _nodes[0].Address!.Value;
-        }
-
-        Task joined = Task.WhenAll(
+        await _nodes[0].StartAsync(FreePort(_port), null, cancellation);
+        NodeAddress first = _nodes[0].Address!.Value;
+        Task<bool> loaded = LoadSampleAsync(first, timeout, cancellation);
+        await Task.WhenAll(
             _nodes
                 .Skip(1)
                 .Select((node, at) => node.StartAsync(FreePort(_port == 0 ? 0 : _port + 1 + at), first, cancellation))
         );
-        await bootstrap;
-        await joined;
         _client = new GraftClient(new ClientOptions { Seeds = [.. _nodes.Select(node => node.Address!.Value)] });
-
-        // In a cluster kept from an earlier run, the tables already exist, so this request fails and changes nothing.
-        byte[] sample = SqlWire.Encode(new SqlRequest([new SqlStatement(DemoSample.Sql)]) { AllOrNothing = true });
-        SqlAnswer loaded = SqlWire.DecodeAnswer((await _client.WriteAsync(sample, timeout, cancellation)).Answer);
-        if (loaded.FirstFailure is null)
-        {
-            await _client.WriteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default), timeout, cancellation);
-        }
-
+        bool isLoaded = await loaded;
         MembersView view = await _client.Roster.ListAsync(timeout, cancellation);
         _ = _watch.Observe(_run.Terminal.Time.GetUtcNow(), view).Count();
-        PrintReady(view, loaded.FirstFailure is null);
+        PrintReady(view, isLoaded);
     }
 
     /// <summary>
@@ -138,6 +122,17 @@ internal sealed class DemoRun : IAsyncDisposable
                 return;
             }
         }
+    }
+
+    private static async Task<bool> LoadSampleAsync(NodeAddress node, TimeSpan timeout, CancellationToken cancellation)
+    {
+        await using var client = new GraftClient(new ClientOptions { Seeds = [node] });
+
+        // In a cluster kept from an earlier run, the tables already exist, so this request fails and changes nothing.
+        byte[] sample = SqlWire.Encode(new SqlRequest([new SqlStatement(DemoSample.Sql)]) { AllOrNothing = true });
+        SqlAnswer loaded = SqlWire.DecodeAnswer((await client.WriteAsync(sample, timeout, cancellation)).Answer);
+        await client.WriteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default), timeout, cancellation);
+        return loaded.FirstFailure is null;
     }
 
     private async Task HandleKeyAsync(char key, CancellationToken cancellation)

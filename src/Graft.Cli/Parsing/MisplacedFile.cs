@@ -15,7 +15,7 @@ internal static class MisplacedFile
     {
         CommandResult command = parsed.CommandResult;
         string[] seeds = [.. TokensOf(parsed.RootCommandResult, "--cluster").Concat(TokensOf(command, "--cluster"))];
-        if (Array.Find(seeds, IsFileName) is { } seed)
+        if (Array.Find(seeds, IsNoHost) is { } seed)
         {
             return Advise(seed, "a node's address after -c", []);
         }
@@ -38,6 +38,10 @@ internal static class MisplacedFile
             string word = ShellWord.Of(name);
             (string fact, ImmutableArray<string> hints) = KindOf(name) switch
             {
+                FileKind.Database when !File.Exists(name) => (
+                    "a cluster keeps its database in the nodes' data directories, and needs no file name",
+                    first.Add($"graft sql{target}")
+                ),
                 FileKind.Database => (
                     "a cluster keeps its own copy of the data; graft restore replaces that data with a SQLite file",
                     first.Add($"graft restore {word}{target}")
@@ -82,6 +86,9 @@ internal static class MisplacedFile
             )
             .SelectMany(static each => each.Tokens)
             .Select(static token => token.Value);
+
+    // graft.db is also a plausible host name, and graft is both that and this program's file.
+    private static bool IsNoHost(string text) => File.Exists(text) && KindOf(text) != FileKind.Other;
 
     // A file that doesn't exist yet counts too, because sqlite3 would create it.
     private static bool IsFileName(string text) =>

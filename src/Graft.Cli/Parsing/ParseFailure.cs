@@ -121,19 +121,30 @@ internal static class ParseFailure
 
     private static Failure NeedsAddress(IReadOnlyList<string> typed, string flag, string help)
     {
-        string address = $"{ValueOf("--host") ?? "127.0.0.1"}:{ValueOf("--port") ?? "8080"}";
-        string cluster = (ValueOf("-c") ?? ValueOf("--cluster")) is { } peer ? $"-c {peer}" : "--bootstrap";
+        List<string> rest = [.. typed.SelectMany(static word => word.StartsWith('-') ? word.Split('=', 2) : [word])];
+        rest.Remove(VerbNames.Start);
+        string host = Take("--host") ?? "127.0.0.1";
+        host = host.Contains(':', StringComparison.Ordinal) ? $"[{host.Trim('[', ']')}]" : host;
+        string port = Take("--port") ?? "8080";
+        (string flags, string note) =
+            rest.Count > 0 ? ("...", "keep your other flags") : ("--bootstrap", "--bootstrap creates a cluster");
         return new Failure(FailureCode.Usage, $"unknown flag '{flag}' for graft start")
         {
-            Facts = ["pass the host and the port as one argument"],
-            Hints = [$"graft start {address} {cluster}", help],
+            Facts = [$"pass the host and the port as one argument; {note}"],
+            Hints = [$"graft start {host}:{port} {flags}", help],
         };
 
-        string? ValueOf(string name) =>
-            typed.SelectMany(static word => word.Split('=', 2)).SkipWhile(word => word != name).ElementAtOrDefault(1)
-                is [not '-', ..] value
-                ? value
-                : null;
+        string? Take(string name)
+        {
+            int at = rest.IndexOf(name);
+            if (!rest.Remove(name) || rest.ElementAtOrDefault(at) is not ([not '-', ..] and var value))
+            {
+                return null;
+            }
+
+            rest.RemoveAt(at);
+            return value;
+        }
     }
 
     private static Failure NeedsValue(ParseResult parsed, Option option, string typed) =>
