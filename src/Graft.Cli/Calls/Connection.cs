@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Graft.Client;
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft.Cli;
@@ -18,12 +19,13 @@ internal sealed class Connection : IAsyncDisposable
 
     private readonly Invocation _run;
 
-    internal Connection(Invocation run)
+    internal Connection(Invocation run, GroupId? group = null)
     {
         _run = run;
         var options = new ClientOptions
         {
             Seeds = run.Seeds.Addresses,
+            Group = group ?? GraftNode.DefaultGroup,
             DefaultTimeout = run.Timeout,
             OutagePatience = run.OutageTimeout,
             BackOffMax = BackOffMax,

@@ -19,11 +19,12 @@ internal static class LogSkip
             Description = "Show the entry that would be lost, without making changes",
         };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation prompt" };
+        var groupOption = new GroupOption();
         var verb = new GraftVerb("skip", "Skip a write that crashes or halts every node")
         {
             Arguments = { index },
-            Options = { dryRun, yes },
-            Examples = ["graft log skip 4217 --dry-run", "graft log skip 4217"],
+            Options = { groupOption, dryRun, yes },
+            Examples = ["graft log skip 4217 --dry-run", "graft log skip 4217", "graft log skip 52 --group 101"],
             Remarks =
             [
                 "You can skip only the log entry at which the leader has halted. A leader halts",
@@ -35,46 +36,77 @@ internal static class LogSkip
                 "For step-by-step instructions, run graft help crash-loop.",
             ],
         };
-        return verbs.Calling(verb, async (run, connection, cancellation) =>
+        return verbs.With(verb, async (run, cancellation) =>
         {
             LogIndex entryIndex = EntryNumber.Read(run.Typed.GetValue(index), "skip")!.Value;
-            LogRow? entry = await FindAsync(run, entryIndex, cancellation);
+            GroupId group = groupOption.Read(run) ?? GraftNode.DefaultGroup;
+            bool isDefault = group == GraftNode.DefaultGroup;
+
+            // The HTTP API serves only the default group's log.
+            LogRow? entry = isDefault ? await FindAsync(run, entryIndex, cancellation) : null;
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(entryIndex));
+                await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(group, entryIndex));
                 run.Inform("this entry would be lost; nothing was changed");
                 return 0;
             }
 
             await ConfirmAsync(
                 run,
-                entry?.Whole(isJson: false) ?? DescribeUnavailable(entryIndex),
+                entry?.Whole(isJson: false) ?? DescribeUnavailable(group, entryIndex),
                 run.Typed.GetValue(yes),
                 cancellation
             );
-            LogIndex at = await connection.CallAsync(
-                CallKind.Write,
-                (client, cancel) => client.SkipAsync(entryIndex, default, cancel),
-                cancellation
-            );
+            LogIndex at = await SkipAsync(run, group, entryIndex, cancellation);
             if (run.IsJson)
             {
                 await run.Terminal.Out.WriteAsync(JsonText.OfKind("EntrySkipped", json =>
                     {
                         json.WriteNumber("entry", entryIndex.Value);
                         json.WriteNumber("index", at.Value);
+                        json.WriteString("group", group.ToString());
                     }));
             }
             else
             {
                 await run.Terminal.Out.WriteAsync(
-                    $"all nodes will skip entry {Words.Number(entryIndex.Value)}; "
+                    $"all nodes will skip entry {Words.Number(entryIndex.Value)}{(isDefault ? "" : $" of {group}")}; "
                         + $"committed at index {Words.Number(at.Value)}\n"
                 );
             }
 
             return 0;
         });
+    }
+
+    private static async Task<LogIndex> SkipAsync(
+        Invocation run,
+        GroupId group,
+        LogIndex entry,
+        CancellationToken cancellation
+    )
+    {
+        await using var connection = new Connection(run, group);
+        try
+        {
+            return await connection.CallAsync(
+                CallKind.Write,
+                (client, cancel) => client.SkipAsync(entry, default, cancel),
+                cancellation
+            );
+        }
+        catch (FailureException failed) when (group != GraftNode.DefaultGroup && failed.Seen is not null)
+        {
+            // The usual diagnosis describes the default group.
+            string fact = $"check that the nodes host {group}, and that a majority of them is running";
+            throw new FailureException(
+                failed.Failure with
+                {
+                    Message = $"no leader of {group} responded",
+                    Facts = [fact],
+                }
+            );
+        }
     }
 
     // Returns null if the log can't be fetched, for example from an embedded node, which has no HTTP API.
@@ -90,9 +122,10 @@ internal static class LogSkip
         }
     }
 
-    private static string DescribeUnavailable(LogIndex entryIndex) =>
+    private static string DescribeUnavailable(GroupId group, LogIndex entryIndex) =>
         $"entry {Words.Number(entryIndex.Value)} can't be fetched from this node; "
-        + $"to view the entry, run on the node's machine: graft log show DIRECTORY {entryIndex.Value}\n";
+        + $"to view the entry, run on the node's machine: graft log show DIRECTORY {entryIndex.Value}"
+        + $"{ApplyHaltedException.OptionFor(group)}\n";
 
     private static async Task ConfirmAsync(
         Invocation run,

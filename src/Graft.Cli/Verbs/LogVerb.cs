@@ -154,21 +154,34 @@ internal static class LogVerb
                 + "Without a directory, the command queries the node given by -c",
             Arity = new ArgumentArity(1, 2),
         };
+        var groupOption = new GroupOption();
         var verb = new GraftVerb("show", "Show one entry in full")
         {
             Arguments = { arguments },
+            Options = { groupOption },
             Examples = ["graft log show 4217", "graft log show graft-data/127.0.0.1-8080 4217"],
         };
         return verbs.With(verb, async (run, cancellation) =>
         {
             string[] typed = run.Typed.GetValue(arguments)!;
             LogIndex entryIndex = EntryNumber.Read(typed[^1], "show")!.Value;
+            GroupId? group = groupOption.Read(run);
+            if (typed.Length == 1 && group is { } other && other != GraftNode.DefaultGroup)
+            {
+                throw Failure.Usage(
+                    $"the log of {other} can only be read from a node's data directory",
+                    ApplyHaltedException.ShowCommand(other, entryIndex)
+                );
+            }
+
             LogRow entry =
                 typed.Length == 1
                     ? await PeerLog.FindAsync(run, entryIndex, cancellation)
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
-                            LogTools.Export(disk, GroupOf(LogTools.Verify(disk)).Id, entryIndex, entryIndex).Single()
+                            LogTools
+                                .Export(disk, group ?? GroupOf(LogTools.Verify(disk)).Id, entryIndex, entryIndex)
+                                .Single()
                         )
                     );
             await run.Terminal.Data.WriteAsync(entry.Whole(run.IsJson));

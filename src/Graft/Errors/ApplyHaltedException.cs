@@ -68,6 +68,18 @@ public sealed class ApplyHaltedException : GraftException
     /// </summary>
     internal LogIndex LastSuspect { get; init; }
 
+    /// <summary>Returns the command that skips an entry.</summary>
+    internal static string SkipCommand(GroupId group, LogIndex entry) => $"graft log skip {entry}{OptionFor(group)}";
+
+    /// <summary>Returns the command that shows an entry. Running nodes serve only the default group's log.</summary>
+    internal static string ShowCommand(GroupId group, LogIndex entry) =>
+        OptionFor(group) is { Length: > 0 } option
+            ? $"graft log show DIRECTORY {entry}{option}"
+            : $"graft log show {entry}";
+
+    /// <summary>Returns the <c>--group</c> option with a leading space, or nothing for the default group.</summary>
+    internal static string OptionFor(GroupId group) => group.Value == 1 ? "" : $" --group {group.Value}";
+
     private static string Describe(
         GroupId group,
         LogIndex first,
@@ -83,16 +95,16 @@ public sealed class ApplyHaltedException : GraftException
             + $"its state machine {machine} failed {where}. {Sentence(cause)}";
         return cause is UnknownCommandException
                 ? $"{failed} The node then resumes automatically. If the newer version was permanently rolled "
-                    + $"back, {Skip(first)}"
+                    + $"back, {Skip(group, first)}"
             : first != last ? $"{failed} {Resume} If the same entry fails every time, fix the state machine."
             : $"{failed} {Resume} If the same entry fails every time, fix the state machine. "
-                + $"If no version of the state machine can apply the entry, {Skip(first)}";
+                + $"If no version of the state machine can apply the entry, {Skip(group, first)}";
     }
 
     // Ends the application's message with punctuation, because more text follows.
     private static string Sentence(Exception cause) =>
         cause.Message is [.., '.' or '!' or '?' or ')'] or "" ? cause.Message : $"{cause.Message}.";
 
-    private static string Skip(LogIndex entry) =>
-        $"run 'graft log skip {entry}' to skip the entry on all nodes. See 'graft help crash-loop'.";
+    private static string Skip(GroupId group, LogIndex entry) =>
+        $"run '{SkipCommand(group, entry)}' to skip the entry on all nodes. See 'graft help crash-loop'.";
 }

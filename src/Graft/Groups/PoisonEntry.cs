@@ -172,6 +172,8 @@ internal sealed class PoisonEntry
     private void Hold(Instant now)
     {
         _searched = _heldBack.Index;
+        string show = ApplyHaltedException.ShowCommand(_id, _heldBack.Index);
+        string skip = ApplyHaltedException.SkipCommand(_id, _heldBack.Index);
         _group.Halt(
             new ApplyHaltedException(
                 _id,
@@ -179,10 +181,10 @@ internal sealed class PoisonEntry
                 $"The process crashed on every attempt to apply this entry ({ApplyCrashMarker.CrashesMax} "
                     + "times in a row), "
                     + "so the entry will not be retried. The node still votes, and serves local reads and backups "
-                    + $"from the state before the entry. Run 'graft log show {_heldBack.Index}' to inspect the "
+                    + $"from the state before the entry. Run '{show}' to inspect the "
                     + "entry. To retry the entry, start a different version of the application or state machine, "
                     + $"or stop the node and delete the file '{ApplyCrashMarker.PathOf(_id)}' in its data "
-                    + $"directory. If no version can apply the entry, run 'graft log skip {_heldBack.Index}' to "
+                    + $"directory. If no version can apply the entry, run '{skip}' to "
                     + "skip it on all nodes. See 'graft help crash-loop'."
             )
             {

@@ -307,8 +307,8 @@ internal sealed class StateRepair
         }
 
         string advice =
-            $"No other node has a state. Restore a backup, or run 'graft log skip {entry}' to continue without the "
-            + "writes that this state lacks.";
+            $"No other node has a state. Restore a backup, or run '{ApplyHaltedException.SkipCommand(_id, entry)}' "
+            + "to continue without the writes that this state lacks.";
         _applier.Halt(
             new ApplyHaltedException(_id, entry, $"{reason} {advice}") { FirstSuspect = entry, LastSuspect = entry }
         );

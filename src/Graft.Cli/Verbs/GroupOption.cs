@@ -1,0 +1,26 @@
+using System.CommandLine;
+using System.Globalization;
+using Graft.Consensus;
+
+namespace Graft.Cli;
+
+/// <summary>The <c>--group</c> option of <c>graft log</c>.</summary>
+internal sealed class GroupOption : Option<string?>
+{
+    internal GroupOption()
+        : base("--group") =>
+        (Description, HelpName) = ("The entry's Raft group, such as 101 or g101 (default 1)", "id");
+
+    /// <summary>Returns the group, or null if the option wasn't specified.</summary>
+    /// <exception cref="FailureException">The value is not a group ID.</exception>
+    internal GroupId? Read(Invocation run) =>
+        run.Typed.GetValue(this) is not { } text ? null
+        : ulong.TryParse(
+            text.AsSpan(text.StartsWith('g') ? 1 : 0),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out ulong id
+        )
+            ? new GroupId(id)
+        : throw Failure.Usage($"--group: expected a group ID such as 101 or g101, found '{text}'");
+}
