@@ -1,8 +1,10 @@
 using System.Text;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Server;
 using Graft.Storage;
 using Graft.Testing;
+using Graft.Tests;
 
 namespace Graft.Cli.Tests;
 
@@ -114,6 +116,49 @@ public sealed class StateBackupTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_partial_backup_must_be_requested_and_its_restore_confirmed()
+    {
+        await using GraftNode node = await StartAsync(OptionsOf("node"), new Blob());
+        await node.CreateGroupAsync(new GroupId(7), HangLimit.Duration, Cancellation);
+        int counted = 0;
+        node.Runtime.Callbacks.BackedUp += () => counted++;
+        string[] backup = ["backup", BackupFile, "-c", $"{node.Address}"];
+
+        TestTerminal failed = await NewTerminal().ExpectAsync(1, backup);
+        TestTerminal saved = await NewTerminal().ExpectAsync(0, [.. backup, "--partial", "--json"]);
+        TestTerminal refused = await NewTerminal().ExpectAsync(6, "restore", BackupFile, "--to", PathOf("new"));
+        Assert.Throws<InvalidDataException>(() => GraftBackup.Restore(BackupFile, PathOf("new")));
+        Assert.Throws<InvalidDataException>(() => GraftBackup.RestorePartial(BackupFile, PathOf("new"), [new(8)]));
+        GraftBackup.RestorePartial(BackupFile, PathOf("other"), [new(7)]);
+        TestTerminal done = await NewTerminal().ExpectAsync(0, "restore", BackupFile, "--to", PathOf("new"), "--yes");
+
+        Assert.Contains("--partial", failed.Talk, StringComparison.Ordinal);
+        Assert.Contains("\"missingGroups\":[\"g7\"]", saved.Out, StringComparison.Ordinal);
+        Assert.All([refused, done], static each => Assert.Contains("lacks g7", each.Talk, StringComparison.Ordinal));
+        Assert.Equal((0, 1), (counted, _directory.GetFiles().Length));
+    }
+
+    [Fact]
+    public void A_backup_of_silent_nodes_fails_about_as_soon_as_status() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            Array.ForEach(["a", "b", "c"], name => world.Network.Cut(SimulatedCommands.Host, name));
+
+            // Both commands diagnose the failure after their timeout.
+            double status = await MeasureAsync("status");
+            Assert.InRange(await MeasureAsync("backup", BackupFile), 1, status + 0.6);
+
+            async Task<double> MeasureAsync(params string[] command)
+            {
+                long began = world.World.Time.GetTimestamp();
+                await world.NewTerminal().ExpectAsync(3, [.. command, "-c", "a:4001,b:4001,c:4001", "--timeout", "1s"]);
+                return world.World.Time.GetElapsedTime(began).TotalSeconds;
+            }
+        });
+
+    [Fact]
     public async Task A_backup_that_cannot_be_opened_is_reported_as_unreadable()
     {
         await File.WriteAllTextAsync(BackupFile, "GRAFTBAK and no more", Cancellation);
@@ -187,7 +232,12 @@ public sealed class StateBackupTests : IDisposable
             Network = new SocketNetwork(),
             Guard = options.SecretFile is { } secret ? new SecretGuard(secret) : null,
         };
-        return GraftNode.StartAsync(options, seams, _ => state, Cancellation);
+        return GraftNode.StartAsync(
+            options,
+            seams,
+            id => id == GraftNode.DefaultGroup ? state : new Blob { Bytes = null },
+            Cancellation
+        );
     }
 
     private string PathOf(string name) => Path.Join(_directory.FullName, name);

@@ -55,7 +55,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     {
         ThrowIfExists(path, replaces);
         ulong index = await IndexAsync(run, connection, isStale, cancellation);
-        using var http = new NodeHttp(run, await NodesAsync(run, connection, cancellation));
+        using NodeHttp http = await ConnectAsync(run, connection, cancellation);
         string partial = NewFile.PartialOf(path);
         var confirmation = new BackupConfirmation();
         try
@@ -137,6 +137,17 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         }
     }
 
+    /// <summary>Creates the HTTP client for a download, which prefers a node that has just responded.</summary>
+    internal static async Task<NodeHttp> ConnectAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
+    )
+    {
+        IReadOnlyList<NodeAddress> nodes = await NodesAsync(run, connection, cancellation);
+        return new NodeHttp(run, await BackupProbe.PreferResponsiveAsync(run, nodes, cancellation));
+    }
+
     /// <summary>Returns the nodes to try over HTTP: the seeds first, then the members that they know of.</summary>
     internal static async Task<IReadOnlyList<NodeAddress>> NodesAsync(
         Invocation run,
@@ -184,7 +195,21 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <returns>
     /// The last item is the <c>X-Graft-Application</c> header, which marks an application's database.
     /// </returns>
-    internal static async Task<(string Hash, ulong? Index, string? Application)> DownloadAsync(
+    internal static Task<(string Hash, ulong? Index, string? Application)> DownloadAsync(
+        Invocation run,
+        NodeHttp http,
+        string path,
+        string address,
+        CancellationToken cancellation
+    ) =>
+        BackupProbe.WhileResponsiveAsync(
+            run,
+            () => http.Node,
+            ended => ReceiveAsync(run, http, path, address, ended),
+            cancellation
+        );
+
+    private static async Task<(string Hash, ulong? Index, string? Application)> ReceiveAsync(
         Invocation run,
         NodeHttp http,
         string path,

@@ -54,7 +54,7 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
         TreeFiles.ThrowIfUnsupported();
         path = Path.TrimEndingDirectorySeparator(path);
         using var scratch = new ScratchDirectory(path);
-        using var http = new NodeHttp(run, await Backup.NodesAsync(run, connection, cancellationToken));
+        using NodeHttp http = await Backup.ConnectAsync(run, connection, cancellationToken);
         try
         {
             string file = scratch.PathOf("bundle");

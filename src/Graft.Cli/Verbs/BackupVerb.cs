@@ -23,10 +23,14 @@ internal static class BackupVerb
         {
             Description = "Back up all databases and files of a graft run application into a new directory",
         };
+        var partial = new Option<bool>("--partial")
+        {
+            Description = "Omit the Raft groups of a custom state machine that can't be backed up",
+        };
         var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
             Arguments = { path },
-            Options = { force, stale, database, all },
+            Options = { force, stale, database, all, partial },
             Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
             Remarks =
             [
@@ -36,6 +40,8 @@ internal static class BackupVerb
                 "under its final name only after it has been fully downloaded and verified. If",
                 "the cluster replicates a custom state machine instead of SQLite, the backup",
                 "contains a snapshot of each Raft group.",
+                "--timeout limits each wait for a node or a quorum, but not the time that a",
+                "responsive node takes to copy its data.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
@@ -69,7 +75,7 @@ internal static class BackupVerb
                         connection,
                         run.Typed.GetValue(path)!,
                         run.Typed.GetValue(force),
-                        run.Typed.GetValue(stale),
+                        (run.Typed.GetValue(stale), run.Typed.GetValue(partial)),
                         cancellation
                     )
                     : throw Failure.Usage("--database can't be used, because this cluster has no SQL database");

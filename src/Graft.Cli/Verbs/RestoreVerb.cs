@@ -67,7 +67,9 @@ internal static class RestoreVerb
                     run,
                     given,
                     archive.DirectoryFor(run, given),
-                    run.Typed.GetValue(dryRun)
+                    run.Typed.GetValue(dryRun),
+                    run.Typed.GetValue(yes),
+                    cancellation
                 );
             }
 

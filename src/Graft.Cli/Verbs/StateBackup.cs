@@ -22,7 +22,8 @@ internal static class StateBackup
         CancellationToken cancellation
     )
     {
-        if (await ProbeAsync(run, ProbeTimeout, cancellation) is { } isSupported)
+        TimeSpan share = run.Timeout / (2 * run.Seeds.Addresses.Length);
+        if (await ProbeAsync(run, share < ProbeTimeout ? share : ProbeTimeout, cancellation) is { } isSupported)
         {
             return isSupported;
         }
@@ -51,35 +52,41 @@ internal static class StateBackup
         Connection connection,
         string path,
         bool replaces,
-        bool isStale,
+        (bool Stale, bool Partial) allows,
         CancellationToken cancellation
     )
     {
         Backup.ThrowIfExists(path, replaces);
         IReadOnlyList<NodeAddress> nodes = await Backup.NodesAsync(run, connection, cancellation);
         string partial = NewFile.PartialOf(path);
+        string best = NewFile.PartialOf(path);
         try
         {
-            NodeAddress node;
-            await using (FileStream file = NewFile.CreatePrivate(partial))
-            {
-                node = await DownloadAsync(run, nodes, connection.Client.Cluster, file, isStale, cancellation);
-                FileSync.Flush(file);
-            }
-
-            BackupInfo backup;
+            (NodeAddress node, BackupInfo backup) = await DownloadAsync(
+                run,
+                nodes,
+                connection.Client.Cluster,
+                (partial, best),
+                allows,
+                cancellation
+            );
             byte[] hash;
-            await using (FileStream file = File.OpenRead(partial))
+            await using (FileStream file = File.OpenRead(best))
             {
-                // Verify only the checksum, so that this command can back up the nodes of a newer release.
-                backup = BackupReader.Read(file, onGroup: null);
-                file.Position = 0;
                 hash = await SHA256.HashDataAsync(file, cancellation);
             }
 
-            File.Move(partial, path, replaces);
+            File.Move(best, path, replaces);
             FileSync.FlushName(path);
-            await ConfirmAsync(run, node, connection.Client.Cluster);
+            if (backup.MissingGroups.Count == 0)
+            {
+                await ConfirmAsync(run, node, connection.Client.Cluster);
+            }
+            else
+            {
+                run.Warn($"{DescribeMissing(backup)}; to see why, run the command without --partial");
+            }
+
             await run.Terminal.Out.WriteAsync(Render(run, path, node, backup, Convert.ToHexStringLower(hash)));
             return 0;
         }
@@ -88,7 +95,13 @@ internal static class StateBackup
             throw new FailureException(
                 new Failure(FailureCode.Error, $"can't write '{path}'")
                 {
-                    Facts = [failed.Message.Replace(partial, path, StringComparison.Ordinal).TrimEnd('.')],
+                    Facts =
+                    [
+                        failed
+                            .Message.Replace(partial, path, StringComparison.Ordinal)
+                            .Replace(best, path, StringComparison.Ordinal)
+                            .TrimEnd('.'),
+                    ],
                 }
             );
         }
@@ -98,9 +111,9 @@ internal static class StateBackup
         }
         finally
         {
-            if (File.Exists(partial))
+            foreach (string left in new[] { partial, best }.Where(File.Exists))
             {
-                File.Delete(partial);
+                File.Delete(left);
             }
         }
     }
@@ -108,6 +121,10 @@ internal static class StateBackup
     /// <summary>Returns a one-line description of a backup.</summary>
     internal static string Summarize(BackupInfo backup) =>
         $"{Words.Count(backup.Groups.Count, "group")} of cluster {backup.Cluster}, {Words.Bytes(backup.Bytes)}";
+
+    /// <summary>Names the groups that a partial backup lacks.</summary>
+    internal static string DescribeMissing(BackupInfo backup) =>
+        $"the backup is partial: it lacks {string.Join(", ", backup.MissingGroups)}";
 
     /// <summary>Writes the JSON fields that describe a backup.</summary>
     internal static void Write(Utf8JsonWriter json, string path, BackupInfo backup)
@@ -126,6 +143,13 @@ internal static class StateBackup
         }
 
         json.WriteEndArray();
+        json.WriteStartArray("missingGroups");
+        foreach (GroupId group in backup.MissingGroups)
+        {
+            json.WriteStringValue(group.ToString());
+        }
+
+        json.WriteEndArray();
     }
 
     // Returns null if no node responds.
@@ -133,26 +157,9 @@ internal static class StateBackup
     {
         foreach (NodeAddress node in run.Seeds.Addresses)
         {
-            try
+            if (await BackupProbe.AskAsync(run, node, timeout, cancellation) is ({ } isSupported, _))
             {
-                await using CallConnection connection = await OpenAsync(run, node, cluster: default, cancellation);
-                CallReply reply = await connection.CallAsync(
-                    CallMethod.ProbeBackup,
-                    GraftNode.DefaultGroup,
-                    default,
-                    timeout,
-                    cancellation
-                );
-
-                // A status of the transport, such as Overloaded, doesn't show what the node serves.
-                if (reply.Status < CallStatus.FirstReserved)
-                {
-                    return reply.Status == ReplyStatus.Done;
-                }
-            }
-            catch (Exception failed) when (failed is IOException or OperationCanceledException)
-            {
-                // Try the next node.
+                return isSupported;
             }
         }
 
@@ -169,24 +176,39 @@ internal static class StateBackup
         : run.IsQuiet ? ""
         : $"{path}  {Summarize(backup)}\ncopied from {node}\nverified, no errors found; sha256:\n{hash}\n";
 
-    // A node may be down, be a witness, have halted or lack a group, so try one after another.
-    private static async Task<NodeAddress> DownloadAsync(
+    // A node may be down, be a witness, have halted or lack a group, so try one after another until one has all groups.
+    private static async Task<(NodeAddress Node, BackupInfo Backup)> DownloadAsync(
         Invocation run,
         IReadOnlyList<NodeAddress> nodes,
         ClusterId cluster,
-        FileStream file,
-        bool isStale,
+        (string Current, string Best) paths,
+        (bool Stale, bool Partial) allows,
         CancellationToken cancellation
     )
     {
         List<Failure> failures = [];
-        foreach (NodeAddress node in nodes)
+        (NodeAddress Node, BackupInfo Backup)? best = null;
+        foreach (NodeAddress node in nodes.TakeWhile(_ => best is not { Backup.MissingGroups: [] }))
         {
             try
             {
-                file.SetLength(0);
-                await DownloadFromAsync(run, node, cluster, file, isStale, cancellation);
-                return node;
+                if (File.Exists(paths.Current))
+                {
+                    File.Delete(paths.Current);
+                }
+
+                await using (FileStream file = NewFile.CreatePrivate(paths.Current))
+                {
+                    await DownloadFromAsync(run, node, cluster, file, allows, cancellation);
+                    FileSync.Flush(file);
+                }
+
+                BackupInfo backup = VerifyChecksum(paths.Current);
+                if (backup.MissingGroups.Count < (best?.Backup.MissingGroups.Count ?? int.MaxValue))
+                {
+                    File.Move(paths.Current, paths.Best, overwrite: true);
+                    best = (node, backup);
+                }
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Auth)
             {
@@ -194,8 +216,27 @@ internal static class StateBackup
             }
         }
 
+        return best ?? throw new FailureException(Combine(failures, allows.Partial));
+    }
+
+    // The snapshots aren't parsed, so that this command can back up the nodes of a newer release.
+    private static BackupInfo VerifyChecksum(string path)
+    {
+        using FileStream file = File.OpenRead(path);
+        return BackupReader.Read(file, onGroup: null);
+    }
+
+    private static Failure Combine(List<Failure> failures, bool allowsPartial)
+    {
+        string hint = allowsPartial
+            ? "--partial can't omit the default group, and requires a node of release 0.5.0 or later"
+            : "if only some groups fail, add --partial to back up the others";
         Failure first = failures.Find(static each => each.Code != FailureCode.Unreachable) ?? failures[0];
-        throw new FailureException(first with { Facts = [.. failures.SelectMany(static each => each.Facts)] });
+        return first with
+        {
+            Facts = [.. failures.SelectMany(static each => each.Facts)],
+            Hints = first.Code == FailureCode.Unreachable ? first.Hints : [.. first.Hints, hint],
+        };
     }
 
     private static async Task DownloadFromAsync(
@@ -203,23 +244,29 @@ internal static class StateBackup
         NodeAddress node,
         ClusterId cluster,
         FileStream file,
-        bool isStale,
+        (bool Stale, bool Partial) allows,
         CancellationToken cancellation
     )
     {
         await using CallConnection connection = await CallAsync(node, () =>
-            OpenAsync(run, node, cluster, cancellation)
+            BackupProbe.OpenAsync(run, node, cluster, cancellation)
         );
         using var bar = TransferBar.OfBytes(run, "receiving", total: null);
-        byte[] start = BackupService.EncodeStart(isStale, run.Timeout, willConfirm: true);
-        for (byte[] request = start; ; )
+
+        // Older releases reject the flags that they don't know.
+        var starts = new Queue<byte[]>([
+            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true, allows.Partial),
+            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true),
+            BackupService.EncodeStart(allows.Stale, run.Timeout),
+        ]);
+        for (byte[] request = starts.Dequeue(); ; )
         {
             CallReply reply = await CallAsync(node, () =>
                 connection.CallAsync(CallMethod.Backup, GraftNode.DefaultGroup, request, ChunkTimeout, cancellation)
             );
-            if (request == start && IsUnsupported(reply))
+            if (request.Length > 0 && starts.Count > 0 && IsUnsupported(reply))
             {
-                request = BackupService.EncodeStart(isStale, run.Timeout);
+                request = starts.Dequeue();
                 continue;
             }
 
@@ -244,7 +291,7 @@ internal static class StateBackup
         using var timeout = new CancellationTokenSource(run.Timeout, run.Terminal.Time);
         try
         {
-            await using CallConnection connection = await OpenAsync(run, node, cluster, timeout.Token);
+            await using CallConnection connection = await BackupProbe.OpenAsync(run, node, cluster, timeout.Token);
             CallReply reply = await connection.CallAsync(
                 CallMethod.Backup,
                 GraftNode.DefaultGroup,
@@ -308,18 +355,4 @@ internal static class StateBackup
         string text = isRead ? refusal.Text.TrimEnd('.') : $"the request failed with status {reply.Status:x}";
         return failure with { Facts = [$"{node}: {text}"] };
     }
-
-    private static ValueTask<CallConnection> OpenAsync(
-        Invocation run,
-        NodeAddress node,
-        ClusterId cluster,
-        CancellationToken cancellation
-    ) =>
-        CallConnection.OpenAsync(
-            new CallConnectionOptions { Cluster = cluster, Credential = run.Credential },
-            run.CreateNetwork(),
-            node,
-            run.Terminal.Time,
-            cancellation
-        );
 }

@@ -39,7 +39,16 @@ internal static class StateRestore
     /// <param name="path">The backup.</param>
     /// <param name="directory">The data directory, which only a dry run may omit.</param>
     /// <param name="isDryRun">Whether to only verify the backup and the directory.</param>
-    internal static async Task<int> RunAsync(Invocation run, string path, string? directory, bool isDryRun)
+    /// <param name="isConfirmed">Whether the user has accepted in advance that a partial backup lacks groups.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    internal static async Task<int> RunAsync(
+        Invocation run,
+        string path,
+        string? directory,
+        bool isDryRun,
+        bool isConfirmed,
+        CancellationToken cancellation
+    )
     {
         if (directory is "" || (directory is null && !isDryRun))
         {
@@ -59,6 +68,11 @@ internal static class StateRestore
 
             await using FileStream file = File.OpenRead(path);
             BackupInfo backup = Verify(file, path);
+            if (backup.MissingGroups.Count > 0)
+            {
+                await ConfirmMissingAsync(run, backup, onlyWarns: isDryRun || isConfirmed, cancellation);
+            }
+
             ClusterId? cluster = isDryRun ? null : GraftBackup.RestoreVerified(file, backup, directory!);
             await run.Terminal.Out.WriteAsync(Render(run, path, backup, directory, cluster));
             return 0;
@@ -86,6 +100,33 @@ internal static class StateRestore
                 }
             );
         }
+    }
+
+    private static async Task ConfirmMissingAsync(
+        Invocation run,
+        BackupInfo backup,
+        bool onlyWarns,
+        CancellationToken cancellation
+    )
+    {
+        string loss = $"{StateBackup.DescribeMissing(backup)}, which will be empty in the restored cluster";
+        if (onlyWarns)
+        {
+            run.Warn(loss);
+            return;
+        }
+
+        await ConfirmationPrompt.ConfirmAsync(
+            run,
+            $"{loss}\nRestore the other groups?",
+            new Failure(FailureCode.Refused, "restoring a partial backup requires confirmation")
+            {
+                Facts = [loss],
+                Outcome = Outcome.NotApplied,
+                Hints = ["add --yes to restore the other groups"],
+            },
+            cancellation
+        );
     }
 
     private static FileStream Open(string path)

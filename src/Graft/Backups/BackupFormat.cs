@@ -7,16 +7,20 @@ namespace Graft;
 internal static class BackupFormat
 {
     internal const uint Version = 1;
+
+    /// <summary>The version of a backup that lacks groups, which releases up to 0.4.0 must refuse.</summary>
+    internal const uint PartialVersion = 2;
+
     internal const int HeaderBytes = 32;
     internal const int GroupHeaderBytes = 32;
 
     internal static ReadOnlySpan<byte> Magic => "GRAFTBAK"u8;
 
-    internal static byte[] EncodeHeader(ClusterId cluster, long createdTicks, int groups)
+    internal static byte[] EncodeHeader(ClusterId cluster, long createdTicks, int groups, bool isPartial)
     {
         byte[] bytes = new byte[HeaderBytes];
         Magic.CopyTo(bytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), isPartial ? PartialVersion : Version);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), groups);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(16), cluster.Value);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(24), createdTicks);

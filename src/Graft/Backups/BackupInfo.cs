@@ -21,6 +21,9 @@ public sealed class BackupInfo
     /// <summary>Gets the groups in the backup, each with the index of the last entry that its state includes.</summary>
     public IReadOnlyDictionary<GroupId, LogIndex> Groups { get; }
 
+    /// <summary>Gets the groups that a partial backup lacks, in ascending order. Empty for a complete backup.</summary>
+    public IReadOnlyList<GroupId> MissingGroups { get; internal init; } = [];
+
     /// <summary>Gets the size of the backup in bytes.</summary>
     public long Bytes { get; }
 }

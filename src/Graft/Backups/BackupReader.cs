@@ -49,15 +49,16 @@ internal static class BackupReader
 
         hash.AppendData(header);
         (uint version, int count, ClusterId cluster, long created) = BackupFormat.DecodeHeader(header);
-        if (version != BackupFormat.Version)
+        if (version is not (BackupFormat.Version or BackupFormat.PartialVersion))
         {
             throw new InvalidDataException(
-                $"The backup has format version {version}, but this version of Graft supports only version "
-                    + $"{BackupFormat.Version}. Either a newer version created the backup, or the backup is corrupt."
+                $"The backup has format version {version}, but this version of Graft supports only versions up to "
+                    + $"{BackupFormat.PartialVersion}. Either a newer version created the backup, or it is corrupt."
             );
         }
 
         SortedDictionary<GroupId, LogIndex> groups = [];
+        SortedSet<GroupId> missing = [];
         long bytes = BackupFormat.HeaderBytes + SHA256.HashSizeInBytes;
         Span<byte> groupHeader = stackalloc byte[BackupFormat.GroupHeaderBytes];
         for (int i = 0; i < count; i++)
@@ -65,6 +66,12 @@ internal static class BackupReader
             Fill(backup, groupHeader);
             hash.AppendData(groupHeader);
             (GroupId group, EntryId last, long length) = BackupFormat.DecodeGroupHeader(groupHeader);
+            bytes += groupHeader.Length + length;
+            if (length == 0 && version == BackupFormat.PartialVersion && missing.Add(group))
+            {
+                continue;
+            }
+
             if (length <= 0 || !groups.TryAdd(group, last.Index))
             {
                 throw Corrupt("a group's header is invalid");
@@ -79,7 +86,6 @@ internal static class BackupReader
             using var content = new Content(backup, hash, length);
             onGroup?.Invoke(group, last, content);
             content.CopyTo(Stream.Null);
-            bytes += groupHeader.Length + length;
         }
 
         Span<byte> checksum = stackalloc byte[SHA256.HashSizeInBytes];
@@ -87,7 +93,10 @@ internal static class BackupReader
         return !checksum.SequenceEqual(hash.GetHashAndReset()) ? throw Corrupt("the checksum doesn't match")
             : backup.ReadByte() >= 0 ? throw Corrupt("there is data after the checksum")
             : !groups.ContainsKey(GroupRegistry.First) ? throw Corrupt("the default group is missing")
-            : new BackupInfo(cluster, DateTimeOffset.UnixEpoch.AddTicks(created), groups, bytes);
+            : new BackupInfo(cluster, DateTimeOffset.UnixEpoch.AddTicks(created), groups, bytes)
+            {
+                MissingGroups = [.. missing],
+            };
     }
 
     private static void Fill(Stream backup, Span<byte> buffer)

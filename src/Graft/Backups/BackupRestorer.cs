@@ -84,7 +84,9 @@ internal static class BackupRestorer
                 state.Sessions.Clear();
                 if (group == GroupRegistry.First)
                 {
-                    state.Groups.Replace(verified.Groups.Keys.Where(static id => id != GroupRegistry.First), members);
+                    // A missing group starts empty. If it counted as deleted, its ID could never be used again.
+                    IEnumerable<GroupId> live = verified.Groups.Keys.Concat(verified.MissingGroups);
+                    state.Groups.Replace(live.Where(static id => id != GroupRegistry.First), members);
                 }
 
                 WriteSnapshot(snapshots, group, new Snapshot(end, members, end.Index), state, content);

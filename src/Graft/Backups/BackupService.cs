@@ -17,6 +17,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     private const int StartBytes = 1 + sizeof(uint);
     private const byte StaleFlag = 1;
     private const byte ConfirmFlag = 2;
+    private const byte PartialFlag = 4;
 
     // An abandoned download is closed after one to two of these intervals.
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(30);
@@ -32,11 +33,20 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     internal string RestoredFrom { get; init; } = "";
 
     /// <summary>Encodes the request that starts a download.</summary>
-    /// <remarks>Nodes before 0.4.0 reject the request as malformed if <c>willConfirm</c> is set.</remarks>
-    internal static byte[] EncodeStart(bool allowStale, TimeSpan readTimeout, bool willConfirm = false)
+    /// <remarks>
+    /// Nodes before 0.4.0 reject <c>willConfirm</c> as malformed, and nodes before 0.5.0 <c>allowPartial</c>.
+    /// </remarks>
+    internal static byte[] EncodeStart(
+        bool allowStale,
+        TimeSpan readTimeout,
+        bool willConfirm = false,
+        bool allowPartial = false
+    )
     {
         byte[] body = new byte[StartBytes];
-        body[0] = (byte)((allowStale ? StaleFlag : 0) | (willConfirm ? ConfirmFlag : 0));
+        body[0] = (byte)(
+            (allowStale ? StaleFlag : 0) | (willConfirm ? ConfirmFlag : 0) | (allowPartial ? PartialFlag : 0)
+        );
         BinaryPrimitives.WriteUInt32LittleEndian(
             body.AsSpan(1),
             (uint)Math.Min(readTimeout.TotalMilliseconds, int.MaxValue)
@@ -94,7 +104,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
 
     private Download Start(Hello caller, ReadOnlySpan<byte> body)
     {
-        if (body.Length != StartBytes || body[0] > (StaleFlag | ConfirmFlag))
+        if (body.Length != StartBytes || body[0] > (StaleFlag | ConfirmFlag | PartialFlag))
         {
             throw new RejectedException(
                 RejectReason.Malformed,
@@ -120,11 +130,14 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
 
         TimeSpan readTimeout = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(body[1..]));
         var download = new Download(
-            new BackupWriter(runtime, allowStale: (body[0] & StaleFlag) != 0, readTimeout),
+            new BackupWriter(runtime, allowStale: (body[0] & StaleFlag) != 0, readTimeout)
+            {
+                AllowsPartial = (body[0] & PartialFlag) != 0,
+            },
             stopping
         )
         {
-            WillBeConfirmed = (body[0] & ConfirmFlag) != 0,
+            WillBeConfirmed = (body[0] & (ConfirmFlag | PartialFlag)) != 0,
         };
         _ = ExpireAsync(caller, download);
         return download;

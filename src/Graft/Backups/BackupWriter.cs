@@ -14,6 +14,9 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
     private const int ChunkBytes = 1 << 20;
     private const int OpenAttempts = 3;
 
+    /// <summary>Whether to omit the groups that can't be captured. The default group is always required.</summary>
+    internal bool AllowsPartial { get; init; }
+
     /// <summary>The description of the backup, or null until the last chunk has been produced.</summary>
     internal BackupInfo? Info { get; private set; }
 
@@ -30,13 +33,29 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
         byte[] buffer = new byte[ChunkBytes];
         long bytes = 0;
         List<GroupId> groups = [GroupRegistry.First];
+        SortedSet<GroupId> missing = [];
         for (int i = 0; i < groups.Count; i++)
         {
-            using SnapshotReader snapshot = await SnapshotAsync(groups[i], cancellation);
+            if (missing.Contains(groups[i]))
+            {
+                yield return Hashed(BackupFormat.EncodeGroupHeader(groups[i], EntryId.Zero, contentBytes: 0));
+                continue;
+            }
+
+            if (i == 0 || !AllowsPartial)
+            {
+                await CatchUpAsync(groups[i], cancellation);
+                await CaptureAsync(groups[i], cancellation);
+            }
+
+            using SnapshotReader snapshot = await OpenAsync(groups[i]);
             if (i == 0)
             {
                 groups.AddRange(ListOtherGroups(snapshot));
-                yield return Hashed(BackupFormat.EncodeHeader(runtime.Identity.Cluster, created, groups.Count));
+                missing = AllowsPartial ? await CaptureAvailableAsync(groups[1..], cancellation) : missing;
+                yield return Hashed(
+                    BackupFormat.EncodeHeader(runtime.Identity.Cluster, created, groups.Count, missing.Count > 0)
+                );
             }
 
             indexes.Add(groups[i], snapshot.Snapshot.Last.Index);
@@ -54,7 +73,10 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
 
         yield return hash.GetHashAndReset();
         DateTimeOffset createdAt = DateTimeOffset.UnixEpoch.AddTicks(created);
-        Info = new BackupInfo(runtime.Identity.Cluster, createdAt, indexes, bytes + SHA256.HashSizeInBytes);
+        Info = new BackupInfo(runtime.Identity.Cluster, createdAt, indexes, bytes + SHA256.HashSizeInBytes)
+        {
+            MissingGroups = [.. missing],
+        };
 
         ReadOnlyMemory<byte> Hashed(ReadOnlyMemory<byte> chunk)
         {
@@ -64,7 +86,7 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
         }
     }
 
-    // The registry also has the groups that this node doesn't host, which must fail the backup rather than be omitted.
+    // The registry also has the groups that this node doesn't host, which must never be omitted silently.
     // A running group may be newer than the snapshot, or may have been created before there was a registry.
     private IEnumerable<GroupId> ListOtherGroups(SnapshotReader first)
     {
@@ -86,24 +108,66 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
             .Order();
     }
 
-    private async Task<SnapshotReader> SnapshotAsync(GroupId id, CancellationToken cancellation)
+    // Returns the groups that failed. The header depends on them, so all snapshots are taken in advance.
+    private async Task<SortedSet<GroupId>> CaptureAvailableAsync(List<GroupId> groups, CancellationToken cancellation)
     {
-        GroupActor group = runtime.FindOrCreate(id)
-            ?? throw new ReadFailedException(
-                RejectReason.NoSuchGroup,
-                runtime.IsDeleted(id)
-                    ? $"{id} was deleted during the backup. Retry the backup."
-                    : $"The cluster has the group {id}, but the application on {runtime.Identity.Node} has no state "
-                        + "machine for it. Create the backup on a node that hosts all groups."
-            );
+        // The reads run concurrently, so that the timeouts of unavailable groups don't add up.
+        bool[] isCurrent = await ContextTasks.WhenAllAsync(
+            groups.Select(id => SucceedsAsync(CatchUpAsync(id, cancellation)))
+        );
+        SortedSet<GroupId> missing = [];
+        foreach ((int i, GroupId id) in groups.Index())
+        {
+            if (!isCurrent[i] || !await SucceedsAsync(CaptureAsync(id, cancellation)))
+            {
+                missing.Add(id);
+            }
+        }
+
+        return missing;
+
+        async Task<bool> SucceedsAsync(Task step)
+        {
+            try
+            {
+                await step;
+                return true;
+            }
+            catch (Exception failure)
+                when (failure is not InvariantViolationException && !cancellation.IsCancellationRequested)
+            {
+                // The application's state machine may throw anything.
+                return false;
+            }
+        }
+    }
+
+    private GroupActor Find(GroupId id) =>
+        runtime.FindOrCreate(id)
+        ?? throw new ReadFailedException(
+            RejectReason.NoSuchGroup,
+            runtime.IsDeleted(id)
+                ? $"{id} was deleted during the backup. Retry the backup."
+                : $"The cluster has the group {id}, but the application on {runtime.Identity.Node} has no state "
+                    + "machine for it. Create the backup on a node that hosts all groups."
+        );
+
+    private async Task CatchUpAsync(GroupId id, CancellationToken cancellation)
+    {
         ReadConsistency consistency = allowStale ? ReadConsistency.Local : ReadConsistency.Linearizable;
-        await group.ReadAsync(consistency, query: null, readTimeout, cancellation);
-        await ContextTasks.WaitAsync(group.TakeSnapshotAsync(), cancellation);
+        await Find(id).ReadAsync(consistency, query: null, readTimeout, cancellation);
+    }
+
+    private async Task CaptureAsync(GroupId id, CancellationToken cancellation) =>
+        await ContextTasks.WaitAsync(Find(id).TakeSnapshotAsync(), cancellation);
+
+    private async Task<SnapshotReader> OpenAsync(GroupId id)
+    {
         for (int attempt = 1; ; attempt++)
         {
             try
             {
-                return await group.OpenSnapshotAsync()
+                return await Find(id).OpenSnapshotAsync()
                     ?? throw new ReadFailedException(
                         RejectReason.NoSuchGroup,
                         $"{runtime.Identity.Node} doesn't have the state of {id}. Create the backup on another node."

@@ -38,7 +38,7 @@ public static class GraftBackup
     /// <param name="dataDirectory">The node's data directory, which is created if necessary.</param>
     /// <returns>The ID that the new cluster has if this node starts it.</returns>
     /// <exception cref="InvalidDataException">
-    /// The file is not a backup, is truncated or corrupt, or has the format of a newer version.
+    /// The file is not a backup, is truncated or corrupt, has the format of a newer version, or lacks groups.
     /// </exception>
     /// <exception cref="IOException">
     /// The file cannot be read, the directory is not empty, or the disk is full.
@@ -47,12 +47,27 @@ public static class GraftBackup
     /// <exception cref="UnauthorizedAccessException">Reading the file is not permitted.</exception>
     /// <exception cref="SnapshotException">There is not enough disk space.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    public static ClusterId Restore(string backupFile, string dataDirectory)
+    public static ClusterId Restore(string backupFile, string dataDirectory) =>
+        RestorePartial(backupFile, dataDirectory, []);
+
+    /// <summary>Restores a backup like <see cref="Restore"/>, even if it lacks some of the given groups.</summary>
+    /// <inheritdoc cref="Restore" path="/returns|/exception"/>
+    /// <param name="backupFile">The path of the backup.</param>
+    /// <param name="dataDirectory">The node's data directory, which is created if necessary.</param>
+    /// <param name="missingGroups">The groups whose loss is accepted. Those that the backup lacks start empty.</param>
+    public static ClusterId RestorePartial(string backupFile, string dataDirectory, IEnumerable<GroupId> missingGroups)
     {
+        ArgumentNullException.ThrowIfNull(missingGroups);
         ArgumentException.ThrowIfNullOrEmpty(backupFile);
         ArgumentException.ThrowIfNullOrEmpty(dataDirectory);
         using FileStream backup = File.OpenRead(backupFile);
-        return RestoreVerified(backup, Verify(backup), dataDirectory);
+        BackupInfo verified = Verify(backup);
+        return verified.MissingGroups.Except(missingGroups).Any()
+            ? throw new InvalidDataException(
+                $"The backup is partial: it lacks {string.Join(", ", verified.MissingGroups)}. To restore it with "
+                    + "those groups empty, pass them to GraftBackup.RestorePartial."
+            )
+            : RestoreVerified(backup, verified, dataDirectory);
     }
 
     /// <summary>Restores a backup that <see cref="Verify"/> has accepted.</summary>

@@ -28,23 +28,45 @@ public sealed partial class GraftNode
     /// </exception>
     /// <exception cref="RejectedException">The node has stopped, or its log has failed.</exception>
     /// <exception cref="OperationCanceledException">The backup was canceled.</exception>
-    public async Task<BackupInfo> BackupAsync(
+    public Task<BackupInfo> BackupAsync(
         Stream destination,
         bool allowStale = false,
         CancellationToken cancellation = default
+    ) => WriteBackupAsync(destination, allowStale, allowPartial: false, cancellation);
+
+    /// <summary>
+    /// Writes a backup like <see cref="BackupAsync"/>, but omits the groups that this node can't capture, and lists
+    /// them in <see cref="BackupInfo.MissingGroups"/>. The default group can't be omitted.
+    /// </summary>
+    /// <inheritdoc cref="BackupAsync"/>
+    public Task<BackupInfo> BackupPartialAsync(
+        Stream destination,
+        bool allowStale = false,
+        CancellationToken cancellation = default
+    ) => WriteBackupAsync(destination, allowStale, allowPartial: true, cancellation);
+
+    private async Task<BackupInfo> WriteBackupAsync(
+        Stream destination,
+        bool allowStale,
+        bool allowPartial,
+        CancellationToken cancellation
     )
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(destination);
-        var backup = new BackupWriter(_runtime, allowStale, readTimeout: default);
+        var backup = new BackupWriter(_runtime, allowStale, readTimeout: default) { AllowsPartial = allowPartial };
         await foreach (ReadOnlyMemory<byte> chunk in backup.ProduceAsync(cancellation))
         {
             await destination.WriteAsync(chunk, cancellation);
         }
 
         await destination.FlushAsync(cancellation);
-        _runtime.Callbacks.BackedUp?.Invoke();
+        if (backup.Info!.MissingGroups.Count == 0)
+        {
+            _runtime.Callbacks.BackedUp?.Invoke();
+        }
+
         AuditEvent.InProcess("write a backup").Write(_runtime.Events, AuditEvent.Succeeded);
-        return backup.Info!;
+        return backup.Info;
     }
 }
