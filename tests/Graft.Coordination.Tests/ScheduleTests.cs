@@ -311,6 +311,37 @@ public sealed class ScheduleTests
             Assert.True(world.Nodes["b"].Group(CoordinationGroup.Id).IsLeader);
         });
 
+    /// <summary>A node without coordination can't compare the work, like a node of release 0.4.0.</summary>
+    [Theory]
+    [Trait("Tier", "All")]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_preferred_node_takes_over_only_if_it_has_the_leaders_jobs(bool hasCoordination, bool hasJob) =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Configure = static (name, options) => options.LeaderPriority = name == "b" ? 10 : 0;
+            var jobs = new JobProgram(world, static schedule =>
+                schedule.Every(Minute, "job", static (_, _) => Task.CompletedTask)
+            );
+            await jobs.StartAsync("a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(1));
+            CancellationToken leading = await world
+                .Nodes["a"]
+                .Group(CoordinationGroup.Id)
+                .LeadAsync(CancellationToken.None);
+
+            await (hasJob ? jobs.StartAsync("b", "a") : world.StartAsync("b", "a"));
+            GraftNode preferred = world.Nodes["b"];
+            await using GraftCoordination? web =
+                hasCoordination && !hasJob ? GraftCoordination.Of(preferred, world.World.Time) : null;
+            await world.World.DelayAsync(Minute);
+
+            Assert.True(preferred.Group().IsLeader);
+            Assert.Equal(hasJob, leading.IsCancellationRequested);
+            Assert.Equal(!hasCoordination, preferred.Placement.StateOf(CoordinationGroup.Id).IsWaiting);
+        });
+
     [Fact]
     public void A_job_that_the_leader_lacks_is_logged() =>
         MemoryCluster.Play(async world =>

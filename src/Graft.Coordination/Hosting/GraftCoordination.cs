@@ -50,7 +50,7 @@ public sealed class GraftCoordination : IAsyncDisposable
         Time = time;
         Member = new MemberCaller(untilUp);
         Caller = Member;
-        Work = new WorkPlacement(Member, time);
+        Work = new WorkRegistry(Member, time);
         _startUpkeep = () => RunUpkeepAsync(Member, started);
     }
 
@@ -64,7 +64,7 @@ public sealed class GraftCoordination : IAsyncDisposable
     /// The leader services and scheduled jobs that this node's application registers; null in an application outside
     /// the cluster.
     /// </summary>
-    internal WorkPlacement? Work { get; }
+    internal WorkRegistry? Work { get; }
 
     /// <summary>The clock for timeouts and leases, which keeps running while the machine is suspended.</summary>
     internal TimeProvider Time { get; }
@@ -170,7 +170,7 @@ public sealed class GraftCoordination : IAsyncDisposable
     private async Task RunUpkeepAsync(MemberCaller member, Func<CancellationToken, Task<GraftNode>> started)
     {
         CallerContext.Leave();
-        if (!await StartsAsync(started))
+        if (await TryGetNodeAsync(started) is not { } node)
         {
             return;
         }
@@ -181,7 +181,7 @@ public sealed class GraftCoordination : IAsyncDisposable
             {
                 var upkeep = new ExpiryService(await member.FindAsync(_ended.Token), Time);
                 using var workCancellation = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
-                Task work = Work!.RunAsync(workCancellation.Token);
+                Task work = Work!.RunAsync(node.Placement, workCancellation.Token);
                 await upkeep.RunAsync(_ended.Token);
                 Cancel(workCancellation);
                 await work;
@@ -205,18 +205,17 @@ public sealed class GraftCoordination : IAsyncDisposable
         }
     }
 
-    private async Task<bool> StartsAsync(Func<CancellationToken, Task<GraftNode>> started)
+    private async Task<GraftNode?> TryGetNodeAsync(Func<CancellationToken, Task<GraftNode>> started)
     {
         try
         {
-            await started(_ended.Token);
-            return true;
+            return await started(_ended.Token);
         }
 #pragma warning disable CA1031 // The code that starts the node reports the failure.
         catch (Exception)
 #pragma warning restore CA1031
         {
-            return false;
+            return null;
         }
     }
 }

@@ -3,6 +3,8 @@ namespace Graft;
 /// <content>Events and leader priorities.</content>
 public sealed partial class GraftNode
 {
+    internal LeaderPlacement Placement => _priorities;
+
     /// <summary>
     /// Returns a stream of the changes that this node observes in all of its groups: leaders, members, unreachable
     /// peers, snapshots and state machine versions.

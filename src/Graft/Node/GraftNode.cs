@@ -43,7 +43,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     private readonly ClusterJoiner _joiner;
     private readonly NodeMaintenance _maintenance;
     private readonly Leaving _leaving;
-    private readonly LeaderPriorities _priorities;
+    private readonly LeaderPlacement _priorities;
     private readonly TaskCompletionSource<Removal> _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
 #pragma warning disable CA2213 // No timer or wait handle to dispose, and a node may fail during shutdown.
@@ -75,7 +75,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _addresses = new NodeAddresses(runtime, network, options, _leaderRequests) { DefaultName = defaultName };
         Members = new ClusterMembership(runtime, network.Endpoint, _leaderRequests, options.DependentGroup, stopping);
         _leaderRequests.ChangeAllGroups = Members.ServeAsync;
-        _priorities = new LeaderPriorities(runtime, network.Endpoint, options);
+        _priorities = new LeaderPlacement(runtime, network.Endpoint, options);
         var files = new FileFacts(runtime, options, seams);
         _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {

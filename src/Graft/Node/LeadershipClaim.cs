@@ -7,19 +7,21 @@ namespace Graft;
 
 /// <summary>
 /// Decides when this node takes over one group from a leader that has a lower priority (docs/internals/node.md, L1 to
-/// L5). Only <see cref="Obstacle"/> and <see cref="IsContender"/> are thread-safe.
+/// L6). Only <see cref="Obstacle"/> and <see cref="IsContender"/> are thread-safe.
 /// </summary>
 /// <param name="group">The group.</param>
 /// <param name="runtime">This node's groups.</param>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="options">The priority and the delays.</param>
 /// <param name="whyNotLead">Returns why this node must not take over any group, or null.</param>
+/// <param name="wouldStopWork">Returns whether a group's leader has work that a claimant lacks.</param>
 internal sealed class LeadershipClaim(
     GroupActor group,
     NodeRuntime runtime,
     Endpoint endpoint,
     NodeOptions options,
-    Func<string?> whyNotLead
+    Func<string?> whyNotLead,
+    Func<GroupId, NodeId, NodeId, Task<bool>> wouldStopWork
 )
 {
     // For this many delays, a voter with an even higher priority may go first.
@@ -41,7 +43,7 @@ internal sealed class LeadershipClaim(
     private volatile string _obstacle = "";
 
     /// <summary>
-    /// Why this node isn't the leader yet, as a clause. Empty if it leads, or if the leader's priority isn't lower.
+    /// Why this node isn't the leader yet, as a clause. Empty if it leads, or if the leader ranks at least as high.
     /// </summary>
     internal string Obstacle => _obstacle;
 
@@ -109,6 +111,11 @@ internal sealed class LeadershipClaim(
         if ((whyNotLead() ?? await group.WhyUnfitToLeadAsync()) is { } unfit)
         {
             return StartOver(unfit);
+        }
+
+        if (await wouldStopWork(group.Id, leader, runtime.Identity.Node))
+        {
+            return StartOver("");
         }
 
         return WhyWait(leader) ?? await ClaimAsync(view, leader, stopping);
@@ -202,7 +209,7 @@ internal sealed class LeadershipClaim(
             .Max();
         _pause = pause > TimeSpan.Zero ? (leader, Now + pause) : _pause;
         MemberProfile? ofLeader = Array.IndexOf(voters, leader) is >= 0 and int at ? replies[at].Profile : null;
-        _isOutranked = ofLeader is not null && !LeaderPriorities.Outranks(options.LeaderPriority, ofLeader.Priority);
+        _isOutranked = ofLeader is not null && !LeaderPlacement.Outranks(options.LeaderPriority, ofLeader.Priority);
 
         // An older release doesn't report requested transfers, which a takeover could therefore undo.
         string? obstacle =

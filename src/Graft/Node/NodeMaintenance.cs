@@ -12,7 +12,7 @@ internal sealed class NodeMaintenance(
     RemovalSearch search,
     GroupJoins joins,
     GroupRequests requests,
-    LeaderPriorities priorities,
+    LeaderPlacement priorities,
     ClusterMembership membership,
     NodeOptions options,
     CancellationToken stopping

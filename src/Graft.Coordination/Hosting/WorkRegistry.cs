@@ -4,19 +4,13 @@ using Graft.Consensus;
 namespace Graft.Coordination;
 
 /// <summary>
-/// Moves leadership to a node whose application has the registered work: leader services and scheduled jobs. That work
-/// runs on the leader, which may be running a different application, such as a web server among workers, or an older
-/// release during an upgrade.
+/// Publishes the leader services and scheduled jobs that this node's application registers, so that
+/// <see cref="LeaderPlacement"/> can compare nodes. That work runs on the leader, which may be running a different
+/// application, such as a web server among workers, or an older release during an upgrade.
 /// </summary>
-/// <remarks>
-/// Each node publishes the set of work that its application registers. A node whose set is a strict superset of the
-/// leader's requests a leadership transfer to itself. Leadership therefore moves in one direction only, toward the most
-/// work. If two applications each have work that the other lacks, nothing is transferred, and the follower logs a
-/// warning.
-/// </remarks>
 /// <param name="member">Calls the group.</param>
 /// <param name="time">The clock.</param>
-internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
+internal sealed class WorkRegistry(MemberCaller member, TimeProvider time) : ILeaderWork
 {
     /// <summary>The map from node ID to that node's work, with one name per line.</summary>
     internal const string Map = "$work";
@@ -34,6 +28,17 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
     private string? _published;
     private (NodeId Leader, long Since, bool IsSaid) _seen;
 
+    public GroupId Group => CoordinationGroup.Id;
+
+    public async Task<(bool HasExtra, bool LacksSome)> CompareAsync(NodeId other, CancellationToken cancellation)
+    {
+        HashSet<string> theirs = await ReadWorkAsync(other, cancellation);
+        lock (_gate)
+        {
+            return (!theirs.IsSupersetOf(_mine.Keys), !theirs.All(_mine.ContainsKey));
+        }
+    }
+
     /// <summary>Registers work that this application has.</summary>
     /// <param name="work">The name of the work, which must be the same in every application.</param>
     /// <param name="onIdle">Called with the reason if no node runs the work.</param>
@@ -46,19 +51,24 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
     }
 
     /// <summary>Runs until canceled.</summary>
-    internal async Task RunAsync(CancellationToken ended)
+    internal async Task RunAsync(LeaderPlacement placement, CancellationToken ended)
     {
+        placement.SetWork(this);
         try
         {
             while (true)
             {
                 await Task.Delay(Interval, time, ended);
-                await PollAsync(ended);
+                await PollAsync(placement, ended);
             }
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
             // Expected on cancellation.
+        }
+        finally
+        {
+            placement.SetWork(null);
         }
     }
 
@@ -75,7 +85,7 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
         return [.. System.Text.Encoding.UTF8.GetString(reader.Bytes()).Split('\n')];
     }
 
-    private async Task PollAsync(CancellationToken ended)
+    private async Task PollAsync(LeaderPlacement placement, CancellationToken ended)
     {
         try
         {
@@ -93,9 +103,13 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
             }
 
             _seen = _seen.Leader == leader ? _seen : (leader, time.GetTimestamp(), false);
-            if (time.GetElapsedTime(_seen.Since) >= GracePeriod)
+            if (
+                time.GetElapsedTime(_seen.Since) >= GracePeriod
+                && await placement.ClaimForWorkAsync(this, group, leader, ended) is { } obstacle
+                && !_seen.IsSaid
+            )
             {
-                await CompareAsync(group, me, leader, ended);
+                await ReportIdleAsync(leader, obstacle, ended);
             }
         }
         catch (GraftException)
@@ -132,52 +146,18 @@ internal sealed class WorkPlacement(MemberCaller member, TimeProvider time)
         _published = mine;
     }
 
-    private async Task CompareAsync(GraftGroup group, NodeId me, NodeId leader, CancellationToken ended)
+    private async Task ReportIdleAsync(NodeId leader, string obstacle, CancellationToken ended)
     {
         HashSet<string> theirs = await ReadWorkAsync(leader, ended);
         KeyValuePair<string, Action<string>>[] missing;
-        bool hasAll;
         lock (_gate)
         {
             missing = [.. _mine.Where(work => !theirs.Contains(work.Key))];
-            hasAll = theirs.All(_mine.ContainsKey);
         }
 
-        if (missing.Length == 0)
-        {
-            return;
-        }
-
-        string reason =
-            $"The application on the leader, {leader}, does not register this work, and registers other work that "
-            + "this node lacks. Register the same work on all nodes.";
-        if (hasAll)
-        {
-            try
-            {
-                TransferResult transfer = await group.TransferLeadershipAsync(me, default, ended);
-                if (transfer.Outcome == TransferOutcome.Succeeded)
-                {
-                    return;
-                }
-
-                reason =
-                    $"The application on the leader, {leader}, does not register this work, and leadership could "
-                    + $"not be transferred to this node ({transfer}).";
-            }
-            catch (RejectedException exception)
-            {
-                reason =
-                    $"The application on the leader, {leader}, does not register this work, and leadership could "
-                    + $"not be transferred to this node: {exception.Message}";
-            }
-        }
-
-        if (!_seen.IsSaid)
-        {
-            _seen.IsSaid = true;
-            Array.ForEach(missing, work => work.Value(reason));
-        }
+        _seen.IsSaid = true;
+        string reason = $"The application on the leader, {leader}, does not register this work, and {obstacle}";
+        Array.ForEach(missing, work => work.Value(reason));
     }
 
     private async Task<HashSet<string>> ReadWorkAsync(NodeId node, CancellationToken ended) =>

@@ -3,12 +3,15 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Implements <see cref="NodeOptions.LeaderPriority"/> for all groups of a node. Thread-safe.</summary>
+/// <summary>
+/// Decides when leadership moves between healthy nodes: first by their <see cref="ILeaderWork"/>, and then by
+/// <see cref="NodeOptions.LeaderPriority"/>. No move stops any work, so the two never undo each other. Thread-safe.
+/// </summary>
 /// <remarks>
 /// The preferred node asks for leadership, and the leader only responds. A node without a priority therefore does no
 /// periodic work, and a node that is down or partitioned can't interrupt the leader.
 /// </remarks>
-internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, NodeOptions options)
+internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, NodeOptions options)
 {
     private const int ConcurrentGroupsMax = 32;
     private const int ChecksPerDelay = 4;
@@ -17,6 +20,7 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
 
     // Replaced as a whole, so that other threads can read it without a lock.
     private volatile SortedDictionary<GroupId, LeadershipClaim> _claims = [];
+    private volatile ILeaderWork? _work;
     private volatile Func<bool> _hasFailed = static () => false;
     private volatile bool _isDraining;
 
@@ -30,6 +34,43 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
     /// <inheritdoc cref="GraftNode.BeginDraining"/>
     internal void BeginDraining() => _isDraining = true;
 
+    /// <summary>Sets the work that takes precedence over priorities in its group; null if there is none.</summary>
+    internal void SetWork(ILeaderWork? work) => _work = work;
+
+    /// <summary>Takes over from a leader if this node has all of that leader's work and more.</summary>
+    /// <returns>Why some of this node's work stays idle, as a clause about the leader; null if none does.</returns>
+    /// <exception cref="GraftException">The cluster is unavailable.</exception>
+    internal async Task<string?> ClaimForWorkAsync(
+        ILeaderWork work,
+        GraftGroup group,
+        NodeId leader,
+        CancellationToken cancellation
+    )
+    {
+        (bool hasExtra, bool lacksSome) = await work.CompareAsync(leader, cancellation);
+        if (!hasExtra || lacksSome)
+        {
+            return hasExtra ? "registers other work that this node lacks. Register the same work on all nodes." : null;
+        }
+
+        const string Failed = "leadership could not be transferred to this node";
+        if (WhyNotLead() is { } unfit)
+        {
+            return $"{Failed}, because {unfit}.";
+        }
+
+        try
+        {
+            // Unlike a claim by priority, this has no pause or backoff, because the work isn't running anywhere.
+            TransferResult transfer = await group.TransferLeadershipAsync(runtime.Identity.Node, default, cancellation);
+            return transfer.Outcome == TransferOutcome.Succeeded ? null : $"{Failed} ({transfer}).";
+        }
+        catch (RejectedException exception)
+        {
+            return $"{Failed}: {exception.Message}";
+        }
+    }
+
     /// <summary>Checks the groups periodically until the node stops.</summary>
     internal async Task RunAsync(CancellationToken stopping)
     {
@@ -40,7 +81,7 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
             foreach (GroupActor group in runtime.AllGroups().Where(group => group.Id != options.DependentGroup))
             {
                 claims[group.Id] = _claims.GetValueOrDefault(group.Id)
-                    ?? new LeadershipClaim(group, runtime, endpoint, options, WhyNotLead);
+                    ?? new LeadershipClaim(group, runtime, endpoint, options, WhyNotLead, WouldStopWorkAsync);
             }
 
             _claims = claims;
@@ -73,6 +114,8 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
     internal async Task<string?> YieldAsync(GroupActor group, NodeId claimant, Term term, int priority) =>
         !Outranks(priority, options.LeaderPriority) ? "the leader's priority is not lower"
         : group.Id == options.DependentGroup ? "the leader moves this group only together with the default group"
+        : await WouldStopWorkAsync(group.Id, runtime.Identity.Node, claimant)
+            ? "its application lacks a service or a job that the leader runs"
         : await group.YieldLeadershipAsync(claimant, term, options.LeaderPriorityDelay);
 
     /// <summary>Returns the priority, and whether this node is waiting to take over the given group.</summary>
@@ -88,6 +131,26 @@ internal sealed class LeaderPriorities(NodeRuntime runtime, Endpoint endpoint, N
                 LeaderPriority = options.LeaderPriority,
                 LeaderPriorityObstacle = _claims.GetValueOrDefault(GroupRegistry.First)?.Obstacle ?? "",
             };
+
+    // The leader and the claimant both check, because either may run a release that doesn't.
+    private async Task<bool> WouldStopWorkAsync(GroupId group, NodeId leader, NodeId claimant)
+    {
+        if (_work is not { } work || work.Group != group)
+        {
+            return false;
+        }
+
+        try
+        {
+            return leader == runtime.Identity.Node
+                ? (await work.CompareAsync(claimant, CancellationToken.None)).HasExtra
+                : (await work.CompareAsync(leader, CancellationToken.None)).LacksSome;
+        }
+        catch (GraftException)
+        {
+            return true;
+        }
+    }
 
     private string? WhyNotLead() =>
         _isDraining ? "it is shutting down"
