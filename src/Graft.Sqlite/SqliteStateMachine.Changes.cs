@@ -14,6 +14,13 @@ public sealed partial class SqliteStateMachine
     /// <summary>The statistics, at most about a second old; null if row changes are off. Thread-safe.</summary>
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 
+    string? IDiskStateMachine.HistoryAdvice => ChangeSpace?.Advise();
+
+    private ChangeSpace? ChangeSpace =>
+        ChangeRetention is null ? null : new(ChangeStatistics, Webhooks.Current, DatabaseBytes);
+
+    byte[]? IDiskStateMachine.CreateTrim(long bytes) => ChangeSpace?.TrimFor(bytes);
+
     /// <summary>
     /// Lets this state machine send the commands that delete expired row changes and abandoned uploads.
     /// </summary>
@@ -49,12 +56,23 @@ public sealed partial class SqliteStateMachine
                 byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.ExpireChanges];
                 await group.WriteOwnedAsync(command, default, CancellationToken.None);
             }
+
+            if (group.HasLeaderRole && FindTrimAhead() is { } trim)
+            {
+                await group.WriteOwnedAsync(trim, default, CancellationToken.None);
+            }
         }
         catch (Exception failure) when (failure is GraftException or OperationCanceledException)
         {
             // The node is stopping, or can't read or write now. The next round tries again.
         }
     }
+
+    // Deleting changes doesn't shrink the file, so it can't help while other files have filled the disk.
+    private byte[]? FindTrimAhead() =>
+        _services is { DiskAccount: { } disk, Space: { IsShort: false } space }
+            ? ChangeSpace?.TrimAhead(Math.Max(0, disk.StateBytesMax - DatabaseBytes) + space.ReusableBytes)
+            : null;
 
     private ValueTask<byte[]> AnswerSubscriberAsync(
         ReadOnlyMemory<byte> query,

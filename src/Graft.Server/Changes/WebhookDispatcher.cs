@@ -92,7 +92,12 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
                 Task next = _store.Next;
                 await ReconcileAsync(term.Token);
                 await ReviseAsync(term.Token);
-                await SaveAsync(_savedAt is not { } at || _time.GetElapsedTime(at) >= SaveInterval, term.Token);
+
+                // Delivered changes can give up their disk space only after the progress is saved.
+                TimeSpan interval = _database.Machine!.Space is { IsUnderPressure: true }
+                    ? CheckInterval
+                    : SaveInterval;
+                await SaveAsync(_savedAt is not { } at || _time.GetElapsedTime(at) >= interval, term.Token);
                 await Task.WhenAny(next, urgentChange.Task, Task.Delay(CheckInterval, _time, term.Token));
                 term.Token.ThrowIfCancellationRequested();
             }

@@ -58,7 +58,7 @@ internal enum SqlCommandKind : byte
     /// <summary>Turns row changes on or off, or changes their retention.</summary>
     ChangeRetention = 19,
 
-    /// <summary>Deletes the row changes that have exceeded their retention.</summary>
+    /// <summary>Deletes the row changes that have exceeded their retention, or whose disk space is needed.</summary>
     ExpireChanges = 20,
 
     /// <summary>Changes a webhook, or records the progress of webhooks.</summary>

@@ -131,6 +131,15 @@ internal sealed class SettingCommands(WriterSession session, BatchEntries entrie
 
     internal string? ExpireChanges(ReadOnlyMemory<byte> body, in AppliedAt at)
     {
+        // Only an executor captures changes. Under statement replication, every release must reject a body.
+        if (!body.IsEmpty && session.Capture is { Table: var table })
+        {
+            var trim = ChangeTrim.Read(body);
+            entries.Open();
+            table.Trim(trim, WebhookStore.ReadAll(session.Connection));
+            return null;
+        }
+
         new SqlByteReader(body).ExpectEnd();
         if (session.Capture is { } capture)
         {

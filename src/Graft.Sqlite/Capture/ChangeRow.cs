@@ -30,6 +30,10 @@ internal readonly record struct ChangeRow(long Position, long Total, long Time, 
         return (First(read), read.StepOrThrow() ? read.Integer(2) : null);
     }
 
+    /// <summary>Returns whether a stream from before the oldest row starts with a reset instead of failing.</summary>
+    internal static bool StartsWithReset(SqliteConnection connection) =>
+        connection.Scalar("SELECT records IS NOT NULL FROM main._graft_change ORDER BY position LIMIT 1") is "1";
+
     internal static ChangeRow ReadNewest(SqliteConnection connection)
     {
         using SqliteStatement read = connection.Prepare($"{Select} ORDER BY position DESC LIMIT 1");

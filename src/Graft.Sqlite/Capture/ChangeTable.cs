@@ -133,7 +133,36 @@ internal sealed class ChangeTable(SqliteConnection connection, ChangeRetention r
 
         // Making room for many transactions at once keeps most writes away from the oldest pages.
         long needed = isTooLarge ? Newest.Total - retention.Bytes + Math.Min(retention.Bytes / 16, TrimStepBytes) : 0;
-        long expiry = now - (long)retention.Age.TotalMilliseconds;
+        Delete(floor, needed, expiry: now - (long)retention.Age.TotalMilliseconds, keptAfter);
+    }
+
+    /// <summary>Deletes the oldest of the transactions that no webhook needs.</summary>
+    internal void Trim(ChangeTrim trim, IEnumerable<Webhook> webhooks)
+    {
+        ChangeRow floor = ChangeRow.ReadOldest(connection).Floor;
+        long oldest = ChangeRow.StartsWithReset(connection) ? 0 : floor.Position;
+        long keptAfter = ChangeTrim.FindSlowest(webhooks, oldest)?.Progress.Position ?? long.MaxValue;
+        long surplus;
+        using (
+            SqliteStatement last = connection.Prepare(
+                $"SELECT total FROM main.{Name} WHERE position<=?1 AND remaining=0 ORDER BY position DESC LIMIT 1"
+            )
+        )
+        {
+            last.BindInteger(1, keptAfter);
+            surplus = (last.StepOrThrow() ? last.Integer(0) - floor.Total : 0) - trim.NeededBytes;
+        }
+
+        if (surplus >= 0)
+        {
+            long spare = Math.Min(Math.Min(trim.SpareBytes, ExpiredBytesMax), surplus / 2);
+            Delete(floor, floor.Total + trim.NeededBytes + spare, expiry: long.MinValue, keptAfter);
+        }
+    }
+
+    // Deletes whole transactions until the oldest row's total reaches the needed one, and then those that have expired.
+    private void Delete(ChangeRow floor, long needed, long expiry, long keptAfter)
+    {
         ChangeRow next = floor;
         using (
             SqliteStatement rows = connection.Prepare(

@@ -68,9 +68,7 @@ internal sealed class ChangeService(QueryService queries, AccountStore accounts,
         DateTimeOffset? oldestTime = oldest is { } value ? DateTimeOffset.FromUnixTimeMilliseconds(value) : null;
         return new ChangeStatistics(floor.Position, newest.Position, newest.Total - floor.Total, oldestTime, 0, 0)
         {
-            StartsWithReset =
-                connection.Scalar("SELECT records IS NOT NULL FROM main._graft_change ORDER BY position LIMIT 1")
-                    is "1",
+            StartsWithReset = ChangeRow.StartsWithReset(connection),
         };
     }
 

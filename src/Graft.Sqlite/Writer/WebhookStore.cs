@@ -50,7 +50,7 @@ internal sealed class WebhookStore
             .SetResult();
     }
 
-    private static List<Webhook> ReadAll(SqliteConnection connection)
+    internal static List<Webhook> ReadAll(SqliteConnection connection)
     {
         List<Webhook> all = [];
         using SqliteStatement rows = connection.Prepare($"SELECT value {AllRows} ORDER BY name");

@@ -3,7 +3,12 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>The link from a group's state machine to the node's <see cref="DiskGovernor"/>. Thread-safe.</summary>
-internal sealed class DiskAccount(DiskGovernor governor, Action reportShortage, Func<long, Task> reclaim)
+internal sealed class DiskAccount(
+    DiskGovernor governor,
+    Action reportShortage,
+    Func<long, Task> reclaim,
+    Func<long> sizeLimit
+)
 {
     internal DiskLedger Ledger => governor.Ledger;
 
@@ -14,6 +19,9 @@ internal sealed class DiskAccount(DiskGovernor governor, Action reportShortage, 
 
     /// <summary>The free space that the most expensive snapshot of any group needs.</summary>
     internal long SnapshotCost => governor.Ledger.LargestSnapshotCost(except: null);
+
+    /// <summary>The size to which the state may grow on this node.</summary>
+    internal long StateBytesMax => sizeLimit();
 
     /// <inheritdoc cref="DiskGovernor.Usage"/>
     internal DiskUsage? Usage => governor.Usage;

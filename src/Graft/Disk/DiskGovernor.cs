@@ -78,6 +78,7 @@ internal sealed class DiskGovernor(
             return new DiskUsage(disk.FreeBytes, largest.GrowthBytes, [.. own, ("other files", Math.Max(0, other))])
             {
                 IsLow = largest.GrowthBytes < largest.StateBytes / 10,
+                HistoryAdvice = largest.HistoryAdvice,
             };
         }
     }

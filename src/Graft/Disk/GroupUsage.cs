@@ -6,10 +6,12 @@ namespace Graft;
 /// <param name="SnapshotBytes">The snapshots.</param>
 /// <param name="SnapshotCost">The free space that the next snapshot needs.</param>
 /// <param name="GrowthBytes">How much data can still be added.</param>
+/// <param name="HistoryAdvice">How to free the space of the history in the state, or null.</param>
 internal readonly record struct GroupUsage(
     long StateBytes,
     long JournalBytes,
     long SnapshotBytes,
     long SnapshotCost,
-    long GrowthBytes
+    long GrowthBytes,
+    string? HistoryAdvice = null
 );

@@ -56,7 +56,8 @@ internal sealed class GroupSpace
             new DiskAccount(
                 _governor,
                 () => _inbox.Post(now => RecordDemand(DiskPressure.Low, now)),
-                bytes => AddWaiter(bytes).Task
+                bytes => AddWaiter(bytes).Task,
+                () => Limit.StateBytesMax
             )
         );
     }

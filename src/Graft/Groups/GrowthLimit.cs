@@ -64,7 +64,8 @@ internal sealed class GrowthLimit(DiskGovernor governor, GroupId group, RaftCore
                 journal,
                 olderBytes + budget.NewestBytes + (budget.WrittenBytes ?? 0),
                 budget.SnapshotCost + budget.PendingBytes,
-                growth + _reusableBytes
+                growth + _reusableBytes,
+                machine?.HistoryAdvice
             )
         );
     }

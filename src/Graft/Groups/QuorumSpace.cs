@@ -64,10 +64,27 @@ internal sealed class QuorumSpace(GroupId group, RaftCore core, IPeers peers, Gr
             }
         }
 
-        return shortage is null || (IsMajority(_membership!.IncomingVoters) && IsMajority(_membership.OutgoingVoters))
-            ? null
-            : shortage;
+        return shortage is null || HasQuorum() ? null : shortage;
     }
+
+    /// <summary>Returns a voter's size limit if no quorum has space for a state of this size; otherwise null.</summary>
+    internal long? FindExceededLimit(long stateBytes)
+    {
+        FollowMembership();
+        long? limit = null;
+        foreach (Voter voter in _voters)
+        {
+            voter.HasSpace = voter.Report?.StateBytesMax >= stateBytes || voter.ReportedAt == Instant.DistantPast;
+            if (!voter.HasSpace && voter.Report is { } report)
+            {
+                limit = Math.Max(limit ?? 0, report.StateBytesMax);
+            }
+        }
+
+        return limit is null || HasQuorum() ? null : limit;
+    }
+
+    private bool HasQuorum() => IsMajority(_membership!.IncomingVoters) && IsMajority(_membership.OutgoingVoters);
 
     private bool IsMajority(ReadOnlySpan<NodeId> ids)
     {

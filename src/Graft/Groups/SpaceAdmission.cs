@@ -80,6 +80,20 @@ internal sealed class SpaceAdmission(
         return true;
     }
 
+    /// <summary>Returns a command that deletes history if an execution exceeds a size limit; otherwise null.</summary>
+    internal byte[]? FindTrim(ExecutionJob job)
+    {
+        long growth = job.Execution.GrowthBytes;
+        if (growth == 0 || space.Admitted.Last == job.Id || !services.Disk.CanMeasure)
+        {
+            return null;
+        }
+
+        long size = space.Budget.SnapshotBytes + space.Admitted.GrowthBytes + growth;
+        long excess = size - Math.Min(space.Limit.StateBytesMax, space.Quorum.FindExceededLimit(size) ?? size);
+        return excess > 0 ? applier.OnDisk?.CreateTrim(Math.Min(excess, growth)) : null;
+    }
+
     /// <summary>Reserves space for the effects of an execution.</summary>
     /// <param name="job">The execution.</param>
     /// <param name="now">The current time.</param>

@@ -204,6 +204,17 @@ internal sealed class WriteIntake : IResumingGroup
         _inbox.Schedule();
     }
 
+    /// <summary>Creates a write without a caller, which the leader puts into its queue itself.</summary>
+    internal PendingWrite CreateInternal(byte[] command, Instant now)
+    {
+        Interlocked.Add(ref _queuedBytes, command.Length + 1);
+        PendingWrite write = _pool.Rent();
+        write.Begin(WriteForm.Command, command, default, now + _settings.DefaultTimeout, hops: 0);
+        write.NeedsValidation = false;
+        write.Release();
+        return write;
+    }
+
     /// <summary>Submits an internal write without waiting for the result.</summary>
     internal void Submit(WriteForm form, byte[] command, WriteOptions options) =>
         _services.Scheduler.Start(() => _ = SubmitAsync(form, command, options));

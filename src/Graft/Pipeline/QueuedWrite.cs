@@ -20,6 +20,9 @@ internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed
     /// <summary>The error to log instead of executing the command again, or null.</summary>
     internal string? Bug { get; set; }
 
+    /// <summary>Whether history may still be deleted to make space for this write, which is tried once.</summary>
+    internal bool MayTrim { get; private set; } = true;
+
     internal EntryEnvelope Envelope =>
         write.ToEnvelope(wallTicks, seed, sessionTicks) with
         {
@@ -31,4 +34,11 @@ internal sealed class QueuedWrite(PendingWrite write, long wallTicks, ulong seed
         write.Options.Session != 0 && write.Form is WriteForm.Command or WriteForm.Fence
             ? new SessionNumber(write.Options.Session, write.Options.Sequence)
             : default;
+
+    /// <summary>Stamps a command that deletes history, to be queued directly before this write.</summary>
+    internal QueuedWrite StampTrim(PendingWrite trim)
+    {
+        MayTrim = false;
+        return new QueuedWrite(trim, wallTicks, seed, sessionTicks) { MayTrim = false };
+    }
 }

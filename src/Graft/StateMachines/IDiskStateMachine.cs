@@ -156,6 +156,14 @@ public interface IDiskStateMachine : IStateMachine
     /// <param name="command">The command.</param>
     internal long SpaceFor(ReadOnlyMemory<byte> command) => 0;
 
+    /// <summary>Creates a command that frees space in the state by deleting history, or returns null.</summary>
+    /// <remarks>Must return immediately. Only used under effects replication.</remarks>
+    /// <param name="bytes">The space that a write lacks.</param>
+    internal byte[]? CreateTrim(long bytes) => null;
+
+    /// <summary>Names the state's history and how to delete it, without a final period. Read from any thread.</summary>
+    internal string? HistoryAdvice => null;
+
     /// <summary>Connects the state machine to the node's disk governor. Called before the state is opened.</summary>
     /// <param name="account">The connection.</param>
     internal void AttachDisk(DiskAccount account) { }

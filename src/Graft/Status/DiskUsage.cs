@@ -11,6 +11,11 @@ internal sealed record DiskUsage(long FreeBytes, long GrowthBytes, IReadOnlyList
     /// <summary>Whether the largest group can grow by less than a tenth.</summary>
     internal bool IsLow { get; init; }
 
+    /// <summary>How to free the space of the history in the largest group's data, or null.</summary>
+    internal string? HistoryAdvice { get; init; }
+
+    private string Advice => HistoryAdvice is null ? "" : $". {HistoryAdvice}";
+
     /// <summary>Formats a size in the decimal units that the <c>graft</c> command prints.</summary>
     internal static string Format(long bytes) =>
         bytes switch
@@ -21,8 +26,13 @@ internal sealed record DiskUsage(long FreeBytes, long GrowthBytes, IReadOnlyList
             _ => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e9:0.##} GB"),
         };
 
-    /// <summary>Lists the holders, largest first, such as <c>data 90 MB, log 67 MB</c>.</summary>
-    internal string ListHolders() =>
+    /// <summary>Lists the holders, largest first, such as <c>data 90 MB, log 67 MB</c>, and any advice.</summary>
+    internal string ListHolders() => ListSizes() + Advice;
+
+    /// <summary>Returns the text, with a leading space, to append to an error message.</summary>
+    internal string Explain() => $" Disk usage: {ListSizes()}; {Format(FreeBytes)} free{Advice}.";
+
+    private string ListSizes() =>
         string.Join(
             ", ",
             Holders
@@ -30,7 +40,4 @@ internal sealed record DiskUsage(long FreeBytes, long GrowthBytes, IReadOnlyList
                 .OrderByDescending(static holder => holder.Bytes)
                 .Select(static holder => $"{holder.Name} {Format(holder.Bytes)}")
         );
-
-    /// <summary>Returns a sentence, with a leading space, to append to an error message.</summary>
-    internal string Explain() => $" Disk usage: {ListHolders()}; {Format(FreeBytes)} free.";
 }
