@@ -214,6 +214,10 @@ internal static class StateBackup
             {
                 failures.Add(failed.Failure);
             }
+            catch (Exception failed) when (best is not null && failed is IOException or InvalidDataException)
+            {
+                run.Warn($"can't save the backup of {node}, which may have more groups: {failed.Message}");
+            }
         }
 
         return best ?? throw new FailureException(Combine(failures, allows.Partial));
