@@ -54,7 +54,8 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
         }
 
         const string Failed = "leadership could not be transferred to this node";
-        if (WhyNotLead() is { } unfit)
+        GroupActor? actor = runtime.Find(work.Group);
+        if ((WhyNotLead() ?? (actor is null ? null : await actor.WhyUnfitToLeadAsync())) is { } unfit)
         {
             return $"{Failed}, because {unfit}.";
         }
