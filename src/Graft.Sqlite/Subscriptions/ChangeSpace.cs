@@ -15,22 +15,20 @@ internal readonly record struct ChangeSpace(
     // More than the tenth below which a node reports low disk space.
     private long HeadroomWanted => DatabaseBytes / 5;
 
-    // The webhook that needs even the oldest change.
-    private Webhook? Blocker =>
-        Retained is { OldestPosition: var oldest }
-        && ChangeTrim.FindSlowest(Webhooks, Retained.StartsWithReset ? 0 : oldest) is { } slowest
-        && slowest.Progress.Position <= oldest
-            ? slowest
-            : null;
+    private Webhook? Slowest =>
+        ChangeTrim.FindSlowest(Webhooks, Retained is { StartsWithReset: false } ? Retained.OldestPosition : 0);
+
+    // Whether a webhook needs even the oldest change.
+    private bool IsBlocked => Slowest?.Progress.Position <= Retained?.OldestPosition;
 
     /// <summary>Returns the command that makes space for a write; null if nothing can be deleted.</summary>
-    internal byte[]? TrimFor(long bytes) => Blocker is null ? new ChangeTrim(bytes, HeadroomWanted).Encode() : null;
+    internal byte[]? TrimFor(long bytes) => IsBlocked ? null : new ChangeTrim(bytes, HeadroomWanted).Encode();
 
     /// <summary>Returns the command that keeps the database away from its size limit; null if none is due.</summary>
     /// <remarks>If rows fill most of the disk, subscribers still get a share of the remaining space.</remarks>
     /// <param name="headroom">How much data can still be added.</param>
     internal byte[]? TrimAhead(long headroom) =>
-        headroom < Math.Min(HeadroomWanted * 3 / 4, Retained?.Bytes ?? 0) && Blocker is null
+        headroom < Math.Min(HeadroomWanted * 3 / 4, Retained?.Bytes ?? 0) && !IsBlocked
             ? new ChangeTrim(0, HeadroomWanted - headroom).Encode()
             : null;
 
@@ -46,8 +44,8 @@ internal readonly record struct ChangeSpace(
         long kibibytes = Math.Max(ChangeRetention.BytesMin, bytes / 2) >> 10;
         string lower = string.Create(CultureInfo.InvariantCulture, $"'graft configuration set changes={kibibytes}KiB'");
         string history = $"The data includes {DiskUsage.Format(bytes)} of retained row changes";
-        return Blocker is { Name: var name }
-            ? $"{history}, which webhook {name} has yet to deliver. To discard them, run 'graft webhook remove {name}' "
+        return Slowest is { Name: var name } slowest && slowest.Progress.Position < Retained!.NewestPosition
+            ? $"{history}, and webhook {name} is behind. To discard its changes, run 'graft webhook remove {name}' "
                 + $"or {lower}"
             : $"{history}. To keep fewer, run {lower}";
     }
