@@ -108,6 +108,7 @@ internal static partial class Planted
 
     // Unattended rollouts.
     internal const bool ReadyAfterDefaultGroup = Id == nameof(ReadyAfterDefaultGroup); // node.md, R13
+    internal const bool ReadinessLatches = Id == nameof(ReadinessLatches); // node.md, R13
     internal const bool PredecessorRemovedEarly = Id == nameof(PredecessorRemovedEarly); // node.md, R12
 
     // Members.

@@ -57,7 +57,7 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
             TimeProvider.System,
             TimeSpan.Zero
         );
-        GroupFacts inNode = new GroupProgress(view, view.Last, view.Last).ToFacts(default, [witness.Member]);
+        GroupFacts inNode = new GroupProgress(view, view.Last, view.Last).ToFacts(default, view);
 
         Assert.Equal((isLagging, isLagging), (lagging!.Contains(witness.Node), inNode.IsLagging(witness.Node)));
     }

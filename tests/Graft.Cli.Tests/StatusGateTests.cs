@@ -99,6 +99,17 @@ public sealed class StatusGateTests
             Assert.True(ClusterHealth.Of(view, vitals).Fails(StateRules.ApplyLag));
         });
 
+    [Fact]
+    public void A_cluster_that_has_halted_is_not_reported_as_unreachable() =>
+        Play(async () =>
+        {
+            _cluster.Machines.Values.ToList().ForEach(static machine => machine.Poison = "x");
+            await Assert.ThrowsAnyAsync<GraftException>(() => MemoryCluster.WriteAsync(_cluster.Leader, "x"));
+            await Task.Delay(TimeSpan.FromSeconds(3), _cluster.World.Time, Token);
+
+            Assert.Matches("^CRITICAL halted", await RunAsync(8, "--check"));
+        });
+
     private async Task BlockThirdAsync()
     {
         GraftGroup shard = await _cluster.Nodes["a"].CreateGroupAsync(new GroupId(100), TimeSpan.FromMinutes(1), Token);

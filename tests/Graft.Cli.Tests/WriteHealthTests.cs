@@ -20,6 +20,10 @@ public sealed class WriteHealthTests
     [InlineData("stuck ok ok", false, 0, "abc")]
     [InlineData("blocked ok ok", false, 1, "abc")]
     [InlineData("ok ok starting", true, 0, "")]
+    [InlineData("ok ok stopping", true, 0, "c")]
+    [InlineData("stopping ok ok", true, 0, "a")]
+    [InlineData("ok ok behind", true, 0, "c")]
+    [InlineData("ok ok fsync-1s", true, 0, "c")] // Beside 0.4.0, campaigns don't lengthen.
     [InlineData("ok ok witness", true, 1, "abc")]
     [InlineData("ok halted witness", true, 0, "bc")]
     [InlineData("single-copy ok witness", true, 0, "bc")]
@@ -65,6 +69,9 @@ public sealed class WriteHealthTests
             "other-build" => ok with { ExecutorProblem = "another build" },
             "halted" => ok with { Trouble = "halted", IsHalted = true },
             "stuck" => StateRules.ApplyDelayTicks.Set(ok, TimeSpan.TicksPerMinute),
+            "stopping" => FitnessRules.IsDraining.Set(ok, 1),
+            "behind" => MemberRules.OwnLag.Set(ok, "behind"),
+            "fsync-1s" => FitnessRules.FsyncTicks.Set(SharedSettingRules.ElectionTimeout.Set(ok, "500ms"), TimeSpan.TicksPerSecond),
             "blocked" => ok with { BlockingWork = "5e0c" },
             "witness" => ok with { IsWitness = true },
             "single-copy" => ok with { MissingCopies = 1, FullCopies = 1 },

@@ -81,6 +81,8 @@ internal static class HealthQuery
             vitals = vitals with { Activity = await ActivityCalls.ListAsync(run, cancellation) };
         }
 
+        // A halted node can't list the groups. Report the halt, instead of a cluster that can't be reached.
+        requiresGroups &= !vitals.All.Any(static row => row.Vitals.IsHalted);
         vitals = await AddGroupsAsync(run, view, vitals, isCheck, requiresGroups, cancellation);
         TimeSpan? limit = isCheck ? null : lagTimeout ?? MembersView.CatchUpTimeout;
         vitals = await ReplicationProgress.AddPagesAsync(run, view, vitals, cancellation, limit);

@@ -30,25 +30,26 @@ internal static class ClusterHealth
 
     internal static ClusterFacts FactsOf(MembersView view, MemberHealth vitals)
     {
-        var members = new List<MemberFacts>();
-        foreach (MemberView member in view.Members)
+        var facts = ClusterFacts.Derive(
+            view.Membership,
+            Group(GraftNode.DefaultGroup, view) with { IsLagUnknown = vitals.IsLagUnknown },
+            vitals.Pages is { } pages ? Group(ProgramNode.Pages, pages) : null,
+            Observe
+        );
+        return facts with
         {
-            NodeVitals? own = vitals.Find(member.Node);
-            members.Add(
-                new MemberFacts(member.Member, NodeNames.Name(member), view.IsUp(member), own)
-                {
-                    IsOutOfReach = own is null && !vitals.Unreported.Any(each => each.Node == member.Node),
-                }
-            );
-        }
-
-        GroupFacts first = Group(GraftNode.DefaultGroup, view) with { IsLagUnknown = vitals.IsLagUnknown };
-        return new ClusterFacts(view.Membership, members, first)
-        {
-            Pages = vitals.Pages is { } pages ? Group(ProgramNode.Pages, pages) : null,
             Others = vitals.Groups.Led.Count + vitals.Groups.Leaderless.Count == 0 ? [] : ListOthers(),
             WhyGroupsUnknown = vitals.WhyGroupsUnknown,
         };
+
+        MemberFacts Observe(Member member)
+        {
+            NodeVitals? own = vitals.Find(member.Id);
+            return new MemberFacts(member, member.Id.ToString(), IsUp: own is not null, own)
+            {
+                IsOutOfReach = own is null && !vitals.Unreported.Any(each => each.Node == member.Id),
+            };
+        }
 
         GroupFacts Group(GroupId id, MembersView? seen) =>
             vitals.Lagging.FirstOrDefault(group => group.Id == id) ?? new GroupFacts(id, seen);

@@ -113,14 +113,9 @@ internal static class ReplicationProgress
     )
     {
         long began = time.GetTimestamp();
-        List<NodeId> lagging =
-        [
-            .. from member in voters.Members
-            where member.Member.IsVoter && voters.IsUp(member)
-            where !member.Member.IsWitness || first.Find(member.Node) is { Member.IsVoter: true }
-            where !first.HasCaughtUp(member.Node, first.Last)
-            select member.Node,
-        ];
+        var progress = new GroupProgress(first, first.Last, first.Last);
+        List<NodeId> lagging = progress.ListExpected(voters);
+        lagging.RemoveAll(progress.IsUpToDate);
 
         // The last query starts after the timeout, so that a pause of this process isn't blamed on a voter.
         for (bool isLast = false; lagging.Count > 0 && !isLast; )
@@ -128,7 +123,7 @@ internal static class ReplicationProgress
             isLast = time.GetElapsedTime(began) >= timeout;
             if (await refresh() is { } next)
             {
-                lagging.RemoveAll(node => next.HasCaughtUp(node, first.Last));
+                lagging.RemoveAll((progress with { View = next }).IsUpToDate);
 
                 // Don't wait for voters that have gone down since the first view.
                 isLast |= lagging.TrueForAll(node =>

@@ -27,6 +27,7 @@ public sealed partial class RaftCore
             TryEndRepair();
         }
 
+        RecordLeaderCommit(m.Commit);
         EntryId previous = m.Previous;
         if (previous.Index < _commit)
         {
@@ -208,6 +209,7 @@ public sealed partial class RaftCore
     private StepOutcome HandleHeartbeat(in Message m, FollowerState follower)
     {
         LearnCommit(m.Commit, follower);
+        RecordLeaderProgress(m);
 
         // Round 0 is a commit notice, which needs no reply.
         if (m.Round > 0)

@@ -184,14 +184,13 @@ public sealed partial class RaftCore
         // Cap at the index that this member has acknowledged: its later entries may have diverged.
         LogIndex commit = LogIndex.Min(_commit, progress.Match);
         progress.CommitSent = LogIndex.Max(progress.CommitSent, commit);
-        Send(
-            Draft(MessageKind.Heartbeat, progress.Id, progress.Incarnation) with
-            {
-                Flags = asksRest ? MessageFlags.Rest : MessageFlags.None,
-                Commit = commit,
-                Round = round,
-            }
-        );
+        Message heartbeat = Draft(MessageKind.Heartbeat, progress.Id, progress.Incarnation) with
+        {
+            Flags = asksRest ? MessageFlags.Rest : MessageFlags.None,
+            Commit = commit,
+            Round = round,
+        };
+        Send(WithProgress(heartbeat));
     }
 
     // Only entries of the leader's own term are committed by counting replicas. Earlier entries are committed with them

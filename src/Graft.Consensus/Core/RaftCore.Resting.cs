@@ -174,6 +174,7 @@ public sealed partial class RaftCore
     {
         bool isSettled =
             _commit == _log.Last.Index
+            && (Unapplied == LogIndex.Zero || IsHalted)
             && HasOwnTermCommit(leader)
             && leader.NoticeAt == Instant.Never
             && leader

@@ -36,7 +36,7 @@ public sealed partial class RaftCore
         _stateLag.Update(_applied, _commit, now, _options.ElectionTimeout);
     }
 
-    /// <summary>Reports that the host's state machine has stopped applying entries, or has resumed.</summary>
+    /// <summary>Reports that the host's state machine or disk has stopped working, or has resumed.</summary>
     internal void SetHalted(bool isHalted, Instant now)
     {
         Observe(now);
@@ -51,6 +51,10 @@ public sealed partial class RaftCore
             // Don't wait for the next heartbeat, because a quiesced group has none.
             WakeUp(isAnswered: true);
             SendState(leader, follower);
+        }
+        else if (_leader is { } own)
+        {
+            MarkBusy(own);
         }
     }
 

@@ -15,7 +15,7 @@ public enum MessageFlags : byte
     /// (thesis §3.10). This is safe because that leader revoked its lease first. In a TimeoutNow: the leader has
     /// stepped down, so the receiver campaigns even if the logs don't match. In a HeartbeatReply or a granted
     /// AppendEntriesReply: the follower's state machine has halted, so the follower should not be chosen as a transfer
-    /// target.
+    /// target. In a Heartbeat: the leader's state machine has halted. A stalled disk is reported in the same way.
     /// </summary>
     Transfer = 2,
 

@@ -18,26 +18,16 @@ internal static class HealthObserver
             Timeout,
             CancellationToken.None
         );
-        var group = new GroupFacts(GraftNode.DefaultGroup, view)
+        GroupFacts group = first is null || view is null
+            ? new GroupFacts(GraftNode.DefaultGroup, view) { IsLagUnknown = first is null }
+            : new GroupProgress(view, first.Last, first.Last).ToFacts(GraftNode.DefaultGroup, view);
+        return HealthReport.Evaluate(ClusterFacts.Derive(view?.Membership ?? node.Group().Members, group, null, Observe));
+
+        MemberFacts Observe(Member member)
         {
-            IsLagUnknown = first is null,
-            Lagging =
-            [
-                .. from member in view?.Members ?? []
-                where member.Member.IsVoter
-                where first is not null && !view!.HasCaughtUp(member.Node, first.Last)
-                select member.Node,
-            ],
-        };
-        Membership membership = view?.Membership ?? node.Group().Members;
-        MemberFacts[] members =
-        [
-            .. from member in membership.Members.ToArray()
-            let vitals = reports.FirstOrDefault(report => report.Node == member.Id)?.Vitals
-            let isUp = view?.IsUp(view.Find(member.Id)!) ?? vitals is not null
-            select new MemberFacts(member, member.Id.ToString(), isUp, vitals),
-        ];
-        return HealthReport.Evaluate(new ClusterFacts(membership, members, group));
+            NodeVitals? vitals = reports.FirstOrDefault(report => report.Node == member.Id)?.Vitals;
+            return new MemberFacts(member, member.Id.ToString(), vitals is not null, vitals);
+        }
     }
 
     private static async Task<MembersView?> TryListAsync(GraftNode node)

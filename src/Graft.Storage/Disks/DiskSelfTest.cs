@@ -83,7 +83,7 @@ public static class DiskSelfTest
     private static string? ProvokeFlushFailure(FileDisk disk)
     {
         SystemResult opened = disk.OpenUnflushable(FileName, out SafeFileHandle handle);
-        using MachineFile file = new(disk.Calls, handle, "the self-test handle");
+        using MachineFile file = new(disk.Calls, handle, "the self-test handle", new PendingReads());
         if (opened.Failed)
         {
             return $"Could not test whether fsync failures are reported: {disk.Calls.Describe(opened.Error)}.";

@@ -142,12 +142,12 @@ public sealed class FileDisk : IDisk
             DiskAccess.Create => SystemOpen.Create,
         };
         string operation = access == DiskAccess.Create ? "create" : "open";
-        return new MachineFile(_calls, OpenHandle(Resolve(file), how, operation, file), file);
+        return new MachineFile(_calls, OpenHandle(Resolve(file), how, operation, file), file, Tracked.Reads);
     }
 
     /// <inheritdoc cref="ISystemCalls.TryOpenDirect"/>
     internal IDiskFile? TryOpenDirect(string file) =>
-        _calls.TryOpenDirect(Resolve(file)) is { } handle ? new MachineFile(_calls, handle, file) : null;
+        _calls.TryOpenDirect(Resolve(file)) is { } handle ? new MachineFile(_calls, handle, file, Tracked.Reads) : null;
 
     /// <summary>Returns the free space of the file system in bytes, or zero if it can't be determined.</summary>
     internal long MeasureFreeBytes() => Measure() is var disk && disk != DiskCapacity.Unknown ? disk.FreeBytes : 0;
@@ -196,7 +196,7 @@ public sealed class FileDisk : IDisk
     {
         ArgumentNullException.ThrowIfNull(holder);
         SafeFileHandle handle = OpenHandle(Resolve(file), SystemOpen.Lock, "lock", file);
-        MachineFile content = new(_calls, handle, file);
+        MachineFile content = new(_calls, handle, file, Tracked.Reads);
         try
         {
             SystemResult locked;

@@ -12,6 +12,7 @@ internal sealed unsafe class MachineFile : IDiskFile
     private readonly ISystemCalls _calls;
     private readonly SafeFileHandle _handle;
     private readonly string _path;
+    private readonly PendingReads _reads;
 
     // Used only by the single writer, never by reads.
     private IoVector[] _pieces = [];
@@ -19,11 +20,12 @@ internal sealed unsafe class MachineFile : IDiskFile
 
     private DiskException? _failedFlush;
 
-    internal MachineFile(ISystemCalls calls, SafeFileHandle handle, string path)
+    internal MachineFile(ISystemCalls calls, SafeFileHandle handle, string path, PendingReads reads)
     {
         _calls = calls;
         _handle = handle;
         _path = path;
+        _reads = reads;
     }
 
     public long Length
@@ -77,9 +79,22 @@ internal sealed unsafe class MachineFile : IDiskFile
         }
     }
 
+    public int Read(Span<byte> buffer, long offset)
+    {
+        int period = _reads.Begin();
+        try
+        {
+            return ReadAll(buffer, offset);
+        }
+        finally
+        {
+            _reads.End(period);
+        }
+    }
+
     // Continue after a short read. Treating a short read as end of file truncates valid data (redis-raft da13b80,
     // dqlite f9802d0e).
-    public int Read(Span<byte> buffer, long offset)
+    private int ReadAll(Span<byte> buffer, long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         int done = 0;

@@ -13,6 +13,9 @@ internal sealed class TrackedFiles(
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, TrackedFile> _files = new(StringComparer.Ordinal);
 
+    /// <summary>The running reads of all files of the disk.</summary>
+    internal PendingReads Reads { get; } = new();
+
     /// <summary>Starts tracking the file that is now at a path. Returns null if there is none.</summary>
     internal TrackedFile? Add(string path, FileUse use, IDiskFile? open = null)
     {

@@ -177,6 +177,7 @@ public sealed class BatchWriter
 
             _toPrepare += (long)_log.StagedBytes * PreparedPerByte;
             _bytesBefore = _log.WrittenBytes;
+            _options.Watch?.Expect(_log.StagedBytes);
             _begun = _options.Watch?.Begin() ?? 0;
             _hasTriedMark = false;
             _log.Write();

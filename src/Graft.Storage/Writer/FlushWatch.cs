@@ -11,12 +11,18 @@ namespace Graft.Storage;
 public sealed class FlushWatch(TimeProvider time)
 {
     private long _lastTicks = -1;
+    private long _pendingBytes;
 
     /// <summary>Called synchronously on the flushing thread after each flush.</summary>
     public Action<FlushReport>? Told { get; set; }
 
     /// <summary>The duration of the last flush, including its write; null before the first.</summary>
     public TimeSpan? Last => Interlocked.Read(ref _lastTicks) is >= 0 and long ticks ? new TimeSpan(ticks) : null;
+
+    /// <summary>The size of the write that is in progress, or zero.</summary>
+    internal long PendingBytes => Volatile.Read(ref _pendingBytes);
+
+    internal void Expect(long bytes) => Volatile.Write(ref _pendingBytes, bytes);
 
     /// <summary>Starts timing a write and its flush.</summary>
     /// <returns>A timestamp to pass to <see cref="End"/>.</returns>
@@ -32,5 +38,6 @@ public sealed class FlushWatch(TimeProvider time)
         TimeSpan elapsed = time.GetElapsedTime(begun);
         Interlocked.Exchange(ref _lastTicks, elapsed.Ticks);
         Told?.Invoke(new FlushReport(elapsed, bytes, writes, entries));
+        Expect(0);
     }
 }

@@ -39,13 +39,14 @@ internal sealed class DiskGovernor(
     private long _freeAtWake;
     private long _leasedBytes;
     private int _leases;
+    private volatile bool _isChecking;
 
     internal WriteAheadLog Log => log;
 
     /// <summary>Other work for the periodic check of the disk.</summary>
     internal Action? Checking { private get; init; }
 
-    internal IdleDiskCheck? IdleCheck { get; init; }
+    internal required DiskWatch Watch { get; init; }
 
     internal DiskLedger Ledger { get; } = new();
 
@@ -106,7 +107,23 @@ internal sealed class DiskGovernor(
         }
     }
 
-    void IDeadline.OnDeadline() => lane.Post(Check);
+    // The timer doesn't wait for the check, which blocks if the disk hangs.
+    void IDeadline.OnDeadline()
+    {
+        Watch.CheckReads();
+        if (Watch.DelayAt(TimeSpan.Zero, deadlines.Now) > CheckInterval / 2)
+        {
+            wakeGroups();
+        }
+
+        if (!_isChecking)
+        {
+            _isChecking = true;
+            lane.Post(Check);
+        }
+
+        ScheduleCheck();
+    }
 
     /// <summary>Returns a recent measurement of the disk.</summary>
     internal DiskCapacity Measure(Instant now)
@@ -182,7 +199,7 @@ internal sealed class DiskGovernor(
     private void Check()
     {
         Checking?.Invoke();
-        IdleCheck?.Run();
+        Watch.TestIfIdle();
         long free = Measure(deadlines.Now).FreeBytes;
         if (Math.Abs(free - _freeAtWake) >= log.SegmentBytes)
         {
@@ -190,6 +207,6 @@ internal sealed class DiskGovernor(
             wakeGroups();
         }
 
-        ScheduleCheck();
+        _isChecking = false;
     }
 }

@@ -9,6 +9,8 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
+    internal GroupFitness Fitness => _leadership.Deferral.Fitness;
+
     /// <summary>For how long the state machine has been behind the log, or busy with a single request.</summary>
     internal TimeSpan ApplyDelay => new(Math.Max(AgeOf(_view.Backlog).Ticks, AgeOf(_apply.Serving).Ticks));
 
@@ -16,7 +18,7 @@ internal sealed partial class GroupActor
     internal string? SnapshotFailure => _snapshots.Retries.Failure;
 
     /// <summary>For how long the group's oldest log write has been waiting for the disk.</summary>
-    internal TimeSpan LogDelay => AgeOf(_view.LogWrite);
+    internal TimeSpan LogDelay => AgeOf(Fitness.LogWrite);
 
     /// <inheritdoc cref="DamageRepair.Count"/>
     internal long Repairs => _repair.Damage.Count;
@@ -39,7 +41,10 @@ internal sealed partial class GroupActor
         try
         {
             return await _inbox.InvokeAsync<GroupStatus>(
-                (done, now) => done.SetResult(Compose(_core.Status(now), now))
+                (done, now) => {
+Fitness.Evaluate(now);
+done.SetResult(Compose(_core.Status(now), now));
+}
             );
         }
         catch (RejectedException)
@@ -101,6 +106,8 @@ internal sealed partial class GroupActor
             IsSnapshotUnderWay = isAlive && _snapshots.IsInProgress,
             IsRestoring = isAlive && _apply.IsRestoring,
             AwaitsSnapshot = isAlive && _core.AwaitsSnapshot,
+            Progress = isAlive && !Planted.ReadinessLatches ? Fitness.Progress : Impairment.None,
+            IsOutOfService = isAlive && (Fitness.IsHaltedEverywhere || Fitness.IsUnstarted),
             ClockExcess = lag < TimeSpan.Zero ? -lag : TimeSpan.Zero,
             LogTimeExcess = isAlive ? MeasureLogTime(lag) : TimeSpan.Zero,
             Halted = view.Halted,

@@ -198,7 +198,7 @@ internal sealed class Leadership(
                 target is null
                     ? $"No other voter can lead {id} now: the state machine of {node} has halted"
                     : $"{node} can't lead {id}: its state machine has halted"
-            ) + ", so it would reject every write. Check that node's logs for the cause. Nothing was changed.",
+            ) + " or its disk has stalled, so writes would fail. Check that node's logs. Nothing was changed.",
             TransferRefusal.NobodyEligible when core.IsStateFarBehind(target) =>
                 $"{target?.ToString() ?? "The next leader"} is too far behind in applying the log, and would keep "
                     + "callers waiting. Retry later. Nothing was changed.",

@@ -3,14 +3,14 @@ using Graft.Consensus;
 namespace Graft;
 
 /// <summary>
-/// Transfers leadership away when this node is unfit to lead: the state machine has halted or can't execute commands,
-/// an entry suspected of crashing the process is being delayed, disk space is low, or the wall clock is ahead of the
-/// other voters' clocks.
+/// Transfers leadership away when this node is unfit to lead: it has stalled, the state machine has halted or can't
+/// execute commands, an entry suspected of crashing the process is being delayed, disk space is low, or the wall clock
+/// is ahead of the other voters' clocks.
 /// </summary>
 /// <remarks>
 /// An unfit node remains leader while no other node can take over, and retries the transfer later. The node can still
-/// win an election, because no other node may have the newest entries. A halted leader transfers leadership as soon as
-/// a voter that isn't halted can take over.
+/// win an election, because no other node may have the newest entries. A halted or stalled leader transfers leadership
+/// as soon as a voter that is neither can take over.
 /// </remarks>
 internal sealed class LeadershipDeferral(
     GroupServices services,
@@ -51,6 +51,8 @@ internal sealed class LeadershipDeferral(
     /// </summary>
     internal Instant NextDeadline { get; private set; } = Instant.Never;
 
+    internal GroupFitness Fitness { get; } = new(services, settings, core, apply, log);
+
     /// <summary>Whether this leader replicates effects, but can't execute commands.</summary>
     internal bool CannotExecute { get; set; }
 
@@ -86,10 +88,10 @@ internal sealed class LeadershipDeferral(
     /// too.
     /// </summary>
     internal bool ExpectsSuccessor(Instant now) =>
-        core.IsTransferring || !core.IsTermCommitted || CanHandOverHalted(now);
+        core.IsTransferring || !core.IsTermCommitted || MustHandOver(now);
 
-    private bool CanHandOverHalted(Instant now) =>
-        apply.Halted is not null && now >= _retryAt && !core.IsTransferring && core.HasRunningSuccessor;
+    private bool MustHandOver(Instant now) =>
+        (apply.Halted is not null || Fitness.IsStalled) && now >= _retryAt && !core.IsTransferring && core.HasRunningSuccessor;
 
     /// <inheritdoc cref="VoterClocks.Compare"/>
     internal TimeSpan CompareClocks(Instant now) => _clock.Voters.Compare(now);
@@ -98,10 +100,9 @@ internal sealed class LeadershipDeferral(
     internal string? WhyUnfit(Instant now) =>
         core.Membership.Find(core.Id) is not { Role: MemberRole.Voter, IsWitness: false } || core.IsRetired
             ? "it is not a voter"
-        : apply.Halted is not null || poison.IsDelayingSuspect ? "its state machine has halted"
-        : apply.IsRestoring || core.IsReceivingSnapshot ? "it is restoring its state"
+        : poison.IsDelayingSuspect ? Impairment.Halted.Describe()
+        : Fitness.Impairment.Describe() is { } impairment ? impairment
         : IsLowOnSpace ? "it is low on disk space"
-        : core.Status(now) is { IsRepairing: true } ? "it is recovering lost log entries"
         : CompareClocks(now) < TimeSpan.Zero ? "its clock is ahead of the other voters' clocks"
         : null;
 
@@ -144,7 +145,7 @@ internal sealed class LeadershipDeferral(
         {
             NextDeadline = Instant.Never;
         }
-        else if (CanHandOverHalted(now))
+        else if (MustHandOver(now))
         {
             core.TransferLeadership(target: null, electionTimeout, isLeaving: true, now);
             (_retryAt, NextDeadline) = (now + (electionTimeout * HaltedPause), now + (electionTimeout * Pause));

@@ -14,9 +14,11 @@ internal sealed class LogReader(GroupServices services, GroupId group, GroupInbo
     {
         EntryLoad load = services.Loads.Rent();
         (load.Order, load.First, load.Last) = (order, first, last);
+        services.Disk.Watch.BeginLoad();
         services.Lane.PostRead(() =>
         {
             load.Outcome = services.Log.Read(group, load.First, load.Last, load.Buffer);
+            services.Disk.Watch.EndLoad();
             inbox.Report(static inputs => inputs.Loaded, load);
         });
     }

@@ -17,9 +17,6 @@ internal sealed class PublishedView(GroupView first)
     /// <summary>A lower bound of the time for which a committed entry has waited to be applied.</summary>
     internal PendingSince Backlog { get; } = new();
 
-    /// <summary>The oldest log write that isn't durable yet, unless it waits for disk space.</summary>
-    internal PendingSince LogWrite { get; } = new();
-
     internal PublishedLease Lease { get; } = new();
 
     /// <summary>The group's state as of the last turn.</summary>

@@ -11,6 +11,8 @@ internal sealed class SuccessorRanks(GroupId dependent)
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, ulong> _ranks = [];
 
+    internal GroupId Dependent => dependent;
+
     /// <summary>Returns the member's latest <see cref="RaftCore.RankAsSuccessor"/> in the dependent group.</summary>
     internal ulong RankOf(NodeId node)
     {

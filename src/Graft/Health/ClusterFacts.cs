@@ -61,6 +61,37 @@ internal sealed record ClusterFacts(Membership Membership, IReadOnlyList<MemberF
     /// <summary>Whether the cluster runs a <c>graft run</c> application.</summary>
     internal bool HasProgram => Members.Any(static member => member.Vitals?.Program.Length > 0);
 
+    /// <summary>Combines the leaders' views with what an observer has seen itself. All observers use this.</summary>
+    /// <param name="membership">The default group's configuration.</param>
+    /// <param name="first">The default group.</param>
+    /// <param name="pages">The page group, or null.</param>
+    /// <param name="observe">Returns a member's facts, in which "up" means that it responds to the observer.</param>
+    internal static ClusterFacts Derive(Membership membership, GroupFacts first, GroupFacts? pages, Func<Member, MemberFacts> observe)
+    {
+        var members = new List<MemberFacts>();
+        foreach (Member each in membership.Members)
+        {
+            MemberFacts member = observe(each);
+            if (first.View is { } view && view.Find(each.Id) is { } seen)
+            {
+                // Either group's leader may be the first to notice a frozen node.
+                bool isUp = member.IsUp
+                    ? seen.IsReachable || view.IsUp(seen)
+                    : view.IsUp(seen) && pages?.View?.Find(each.Id)?.IsReachable != false;
+                member = member with { Name = MemberText.Name(seen), IsUp = isUp };
+                if (isUp && each.IsVoter && !view.IsUp(seen))
+                {
+                    // A new leader hasn't heard from this voter yet.
+                    first = first with { Unverified = [.. first.Unverified, each.Id] };
+                }
+            }
+
+            members.Add(member);
+        }
+
+        return new ClusterFacts(membership, members, first) { Pages = pages };
+    }
+
     internal MemberFacts? Find(NodeId node) => Members.FirstOrDefault(member => member.Id == node);
 
     /// <summary>A member and its report.</summary>

@@ -31,6 +31,9 @@ internal sealed record Condition(ConditionKind Kind, ConditionState State, strin
     /// <summary>Whether that member can't lead, but still stores and acknowledges entries.</summary>
     internal bool MemberStillAcknowledges { get; init; }
 
+    /// <summary>Whether <see cref="Member"/> works now, but can't be counted on once another member stops.</summary>
+    internal bool IsMemberUnreliable { get; init; }
+
     /// <summary>Whether the condition is part of normal operation, so that it is never logged as an error.</summary>
     internal bool IsRoutine { get; init; }
 
@@ -78,6 +81,9 @@ internal sealed record Condition(ConditionKind Kind, ConditionState State, strin
 
     /// <summary>Attributes the condition to a member that can't take over from the leader.</summary>
     internal Condition UnfitToLead(MemberFacts member) => Disabling(member) with { MemberStillAcknowledges = true };
+
+    /// <summary>Attributes the condition to a member that works now, but adds no fault tolerance.</summary>
+    internal Condition Unreliable(MemberFacts member) => this with { Member = member, IsMemberUnreliable = true };
 
     /// <summary>Makes <c>graft status</c> mention the condition, even if it is only a warning.</summary>
     internal Condition Announced(string headline) => this with { Hint = $"{headline}; {SeeDoctor}" };

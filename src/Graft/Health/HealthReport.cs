@@ -20,6 +20,7 @@ internal sealed class HealthReport
         ConfigurationRules.Rules,
         SharedSettingRules.Rules,
         MachineRules.Rules,
+        FitnessRules.Rules,
         FileRules.Rules,
         SnapshotRules.Rules,
         ArchiveRules.Rules,
@@ -45,7 +46,7 @@ internal sealed class HealthReport
         }
 
         // The remaining rules depend on the conditions above.
-        _capacity = new WriteCapacity(facts, _conditions.FindAll(static condition => condition.DisablesMember));
+        _capacity = new WriteCapacity(facts, _conditions);
         bool isVerified = !Fails(EvidenceRules.Gap) && !Fails(EvidenceRules.GroupsUnknown);
         CanLose = isVerified ? _capacity.CountTolerance() : 0;
         _conditions.InsertRange(0, QuorumRules.Evaluate(facts, _capacity, isVerified));
@@ -85,6 +86,7 @@ internal sealed class HealthReport
     internal bool CanWrite =>
         Facts.Groups.TrueForAll(group => _capacity.CanCommit(group) && _capacity.HasFitLeader(group))
         && !Fails(StateRules.Blocked)
+        && !Fails(FitnessRules.GroupHalted)
         && !Fails(ApplicationRules.Application);
 
     /// <summary>HEALTHY, DEGRADED, UNKNOWN, NO QUORUM, NO LEADER, or HALTED if no member applies writes.</summary>

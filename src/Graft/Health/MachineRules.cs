@@ -15,8 +15,8 @@ internal static class MachineRules
     internal static readonly ConditionKind Stall = new(
         "disk-stalled",
         HealthQuestion.Write,
-        "A write to a node's disk has been pending for more than 5 seconds, or an idle node's test write has failed. "
-            + "For a learner, this only warns.",
+        "Reads or writes of a node's disk have not advanced for more than 5 seconds, or an idle node's test write has "
+            + "failed. For a learner, this only warns.",
         "[Check the disk](slow.md#disk-latency) and the kernel's log, or [replace the node](replace-a-machine.md)."
     );
 
@@ -50,7 +50,7 @@ internal static class MachineRules
     /// <summary>The value of <c>--memory</c>, which exceeds the budget if the node lacks that much memory.</summary>
     internal static readonly Fact MemoryRequested = new("memory-requested");
 
-    /// <summary>The age of the oldest log write or test write that isn't durable yet.</summary>
+    /// <summary>For how long pending reads or writes have not advanced.</summary>
     internal static readonly Fact DiskDelayTicks = new("disk-delay");
 
     /// <summary>The error of an idle node's last test write.</summary>
@@ -160,7 +160,7 @@ internal static class MachineRules
         ConditionState state = member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning;
         var delay = new TimeSpan(DiskDelayTicks.Number(vitals) ?? 0);
         string? problem =
-            delay > MembersView.CatchUpTimeout ? $"a write has been pending for {Durations.Roughly(delay)}"
+            delay > MembersView.CatchUpTimeout ? $"a read or write has been pending for {Durations.Roughly(delay)}"
             : DiskError.Text(vitals) is { } error ? $"a test write failed: {error}"
             : null;
         return problem is null

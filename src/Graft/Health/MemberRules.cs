@@ -49,6 +49,9 @@ internal static class MemberRules
         "[Check the disks and the network](slow.md)."
     );
 
+    /// <summary>Why a node finds that its own log is behind in some group, which the observer may not cover.</summary>
+    internal static readonly Fact OwnLag = new("behind");
+
     internal static readonly RuleSet Rules = new(
         Evaluate,
         [Down, Behind, FormerVoter, EvenVoters, Changing, Elections]
@@ -138,7 +141,8 @@ internal static class MemberRules
 
     private static Condition? OfProgress(ClusterFacts facts, MembersView view, MemberView seen, MemberFacts member)
     {
-        (ulong lag, bool isLagging) = (seen.Lag, false);
+        bool reportsLag = member.Member.IsVoter && OwnLag.Text(member.Vitals) is not null;
+        (ulong lag, bool isLagging) = (seen.Lag, reportsLag);
         foreach (GroupFacts group in facts.Groups)
         {
             lag = Math.Max(lag, group.View?.FindProgress(member.Id)?.Lag ?? 0);
@@ -168,6 +172,7 @@ internal static class MemberRules
             facts.Pages is not null && member.Vitals is { Program.Length: 0 }
                 ? $"{member.Name} doesn't replicate the application's data (start it with graft run)"
                 : $"{member.Name} has not caught up";
+        behind = reportsLag ? behind.Unreliable(member) : behind;
         return isLagging ? behind with { State = ConditionState.Failing, Summary = summary, Hint = "" } : behind;
     }
 }

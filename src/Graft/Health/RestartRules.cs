@@ -128,6 +128,7 @@ internal static class RestartRules
 
     private static bool WeakensVoter(Condition condition) =>
         condition.DisablesMember
+        || condition.IsMemberUnreliable
         || condition.Kind == MemberRules.Down
         || condition.Kind == MemberRules.Behind
         || condition.Kind == GroupRules.Voters;

@@ -2,8 +2,8 @@ namespace Graft;
 
 /// <summary>Decides whether a node is ready, for <c>/readyz</c>, gRPC health and the library's health check.</summary>
 /// <remarks>
-/// Uses only the node's own state, so a probe never waits for a peer. A node with a full disk is ready, because it
-/// serves reads and deletions.
+/// Uses only the node's own state, so a probe never waits for a peer. A node with a full disk is ready unless it
+/// falls behind, because it serves reads and deletions.
 /// </remarks>
 internal static class ServingRules
 {
@@ -24,7 +24,7 @@ internal static class ServingRules
     internal static readonly ConditionKind State = new(
         "ready-state",
         HealthQuestion.Write,
-        "The probed node is starting, catching up, halted or removed. Only readiness probes report this.",
+        "The probed node is starting, stopping, behind, stalled, halted or removed. Only readiness probes report this.",
         "Wait. If this persists, read the node's log."
     );
 
@@ -35,7 +35,7 @@ internal static class ServingRules
     /// <param name="isInTouch">Whether the leader was heard from within the election timeout.</param>
     /// <param name="hasAccounts">Whether the node can authenticate users.</param>
     internal static Condition? FindObstacle(NodeStatus status, bool isInTouch = true, bool hasAccounts = true) =>
-        status.Groups.Any(static group => group.Leader is null) ? Leaderless.Failing(status.Explain())
+        status.Groups.Any(static group => group is { Leader: null, IsOutOfService: false }) ? Leaderless.Failing(status.Explain())
         : !isInTouch ? Isolated.Failing("no contact within the election timeout")
         : !status.IsReady ? State.Failing(status.Explain())
         : !hasAccounts ? State.Failing("the node's accounts are not up to date")

@@ -8,6 +8,9 @@ internal static class StateRules
     /// <summary>The longest time for which a group's state machine has been behind, or busy with a request.</summary>
     internal static readonly Fact ApplyDelayTicks = new("apply-delay");
 
+    /// <summary>Present while a state machine stays behind its leader's.</summary>
+    internal static readonly Fact IsBehind = new("apply-behind");
+
     internal static readonly ConditionKind Trouble = new(
         "trouble",
         HealthQuestion.Write,
@@ -113,12 +116,15 @@ internal static class StateRules
                 .Announced($"{node} has stopped applying writes, or has diverged from the other nodes");
             yield return vitals.IsHalted ? trouble.UnfitToLead(member) : trouble;
         }
-        else if (new TimeSpan(ApplyDelayTicks.Number(vitals) ?? 0) is var delay && delay > MembersView.CatchUpTimeout)
+
+        var delay = new TimeSpan(ApplyDelayTicks.Number(vitals) ?? 0);
+        bool isOverdue = delay > MembersView.CatchUpTimeout;
+        if (!vitals.IsHalted && (isOverdue || IsBehind.Text(vitals) is not null))
         {
             yield return ApplyLag
                 .In(
                     member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning,
-                    $"{node} has not applied writes for {Durations.Roughly(delay)}, or is that far behind",
+                    isOverdue ? $"{node} has not applied writes for {Durations.Roughly(delay)}, or is that far behind" : $"{node} has not applied writes as fast as the leader",
                     "its state machine is slow, blocked, or still loading. Writes wait while such a node is the leader",
                     "graft help slow"
                 )

@@ -5,9 +5,12 @@ namespace Graft;
 
 /// <summary>Counts the voters on which each group's writes can rely.</summary>
 /// <param name="facts">The cluster.</param>
-/// <param name="disabling">The conditions that disable a member.</param>
-internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> disabling)
+/// <param name="conditions">The members' conditions.</param>
+internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> conditions)
 {
+    private readonly List<Condition> _disabling = conditions.FindAll(static each => each.DisablesMember);
+    private readonly List<Condition> _unreliable = conditions.FindAll(static each => each.IsMemberUnreliable);
+
     /// <summary>How many more voters the weakest group can lose, if no unknown fact hides a problem.</summary>
     internal int CountTolerance()
     {
@@ -16,8 +19,8 @@ internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> disablin
         {
             if (group.View is { } view)
             {
-                least = Math.Min(least, CountSpares(view, member => IsFit(group, member)));
-                least = Math.Min(least, view.Members.Count(member => CanLead(group, member)) - 1);
+                least = Math.Min(least, CountSpares(view, member => IsReliable(member) && IsFit(group, member)));
+                least = Math.Min(least, view.Members.Count(member => IsReliable(member) && CanLead(group, member)) - 1);
             }
             else if (group != facts.Pages)
             {
@@ -42,14 +45,14 @@ internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> disablin
             && CountSpares(view, member => Remains(member) && Acknowledges(group, member)) >= 0
             && view.Members.Any(member => Remains(member) && CanLead(group, member));
 
-        bool Remains(MemberView member) => without is null || member.Node != without.Id;
+        bool Remains(MemberView member) => without is null || (member.Node != without.Id && IsReliable(member));
     }
 
-    /// <summary>Returns whether the group's current leader can complete writes.</summary>
-    internal bool HasFitLeader(GroupFacts group) => group.View is { } view && !IsDisabled(view.Leader);
+    /// <summary>Returns whether the group's current leader is known to be able to complete writes.</summary>
+    internal bool HasFitLeader(GroupFacts group) => group.View is { } view && !IsDisabled(view.Leader) && facts.Find(view.Leader) is not { Vitals: null, IsOutOfReach: false };
 
     /// <summary>Returns a condition of this kind that disables a member, or null.</summary>
-    internal Condition? FindDisabling(ConditionKind kind) => disabling.Find(condition => condition.Kind == kind);
+    internal Condition? FindDisabling(ConditionKind kind) => _disabling.Find(condition => condition.Kind == kind);
 
     /// <summary>Returns whether a quorum depends on a voter that hasn't caught up.</summary>
     internal bool WaitsForLaggingVoter(GroupFacts group) =>
@@ -70,11 +73,13 @@ internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> disablin
 
     private bool IsFit(GroupFacts group, MemberView member) => IsCurrent(group, member) && !IsDisabled(member.Node);
 
-    private bool IsDisabled(NodeId node) => disabling.Exists(condition => condition.Node == node);
+    private bool IsReliable(MemberView member) => !_unreliable.Exists(condition => condition.Node == member.Node);
+
+    private bool IsDisabled(NodeId node) => _disabling.Exists(condition => condition.Node == node);
 
     private bool Acknowledges(GroupFacts group, MemberView member) =>
         IsCurrent(group, member)
-        && !disabling.Exists(condition => condition.Node == member.Node && !condition.MemberStillAcknowledges);
+        && !_disabling.Exists(condition => condition.Node == member.Node && !condition.MemberStillAcknowledges);
 
     // The page group's view may predate a voter's first response, so Lagging covers the voters that are silent there.
     private bool IsCurrent(GroupFacts group, MemberView member) =>

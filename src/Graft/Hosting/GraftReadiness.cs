@@ -17,8 +17,8 @@ public sealed class GraftReadiness : IHealthCheck
     internal GraftReadiness(IEnumerable<HostedNode> nodes) => _nodes = [.. nodes];
 
     /// <summary>
-    /// Returns unhealthy, with the reason, while a node of the host is starting or cannot serve one of its groups.
-    /// Returns degraded while the node serves reads but it or the cluster cannot store writes; otherwise healthy.
+    /// Returns unhealthy, with the reason, while a node of the host is not ready. Returns degraded while the node
+    /// serves reads but it, the cluster or one group cannot store writes; otherwise healthy.
     /// </summary>
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
@@ -45,7 +45,7 @@ public sealed class GraftReadiness : IHealthCheck
             foreach ((string key, Condition condition, _) in node.Health.Latest?.Problems ?? [])
             {
                 data.Add($"{node.Id} {key}", $"{condition.StateKey}: {condition.Reason}");
-                if (condition.Kind == QuorumRules.Unwritable || (condition.DisablesMember && condition.Node == node.Id))
+                if (condition.Kind == QuorumRules.Unwritable || condition.Kind == FitnessRules.GroupHalted || (condition.DisablesMember && condition.Node == node.Id))
                 {
                     degradation ??= condition.Reason;
                 }

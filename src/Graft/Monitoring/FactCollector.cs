@@ -32,68 +32,32 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
         IReadOnlyList<MemberReport> reports = await reporting;
         GroupStatus status = await first.GetGroupStatusAsync();
         progress = progress?.View.Leader == status.Leader ? progress : null;
-        MemberFacts[] members =
-        [
-            .. status
-                .Membership.Members.ToArray()
-                .Select(member => Describe(member, status, progress?.View, pages?.View, reports)),
-        ];
-
-        // The view is cached, so a member that has only just been promoted doesn't count as lagging.
-        Member[] voters =
-        [
-            .. from member in members
-            where
-                member is { IsUp: true, Member.IsVoter: true }
-                && progress?.View.Find(member.Id) is { Member.IsVoter: true }
-            select member.Member,
-        ];
-        var facts = new ClusterFacts(
+        MembersView? view = progress?.View;
+        var facts = ClusterFacts.Derive(
             status.Membership,
-            members,
-            progress?.ToFacts(first.Id, voters) ?? new(first.Id, null)
-        )
-        {
-            HearsLeader = status.Leader is not null,
-            Others = [.. (await others).OfType<GroupFacts>()],
-        };
+            progress?.ToFacts(first.Id, view) ?? new(first.Id, null),
+            pages?.ToFacts(pageGroup!.Value, view),
+            member => Observe(member, status, view, reports)
+        );
         return (
             status,
             facts with
             {
-                Pages = pages?.ToFacts(pageGroup!.Value, Array.FindAll(voters, static voter => !voter.IsWitness))
-                    ?? (facts.HasProgram ? new(pageGroup ?? default, null) : null),
+                HearsLeader = status.Leader is not null,
+                Others = [.. (await others).OfType<GroupFacts>()],
+                Pages = facts.Pages ?? (facts.HasProgram ? new(pageGroup ?? default, null) : null),
             }
         );
     }
 
-    private static MemberFacts Describe(
-        Member member,
-        GroupStatus status,
-        MembersView? view,
-        MembersView? pages,
-        IReadOnlyList<MemberReport> reports
-    )
+    private static MemberFacts Observe(Member member, GroupStatus status, MembersView? view, IReadOnlyList<MemberReport> reports)
     {
         MemberReport? report = reports.FirstOrDefault(each => each.Node == member.Id);
         PeerStatus? peer = status.Peers.FirstOrDefault(each => each.Node == member.Id);
-        bool responds = member.Id == status.Node || report?.Known is not null;
-        if (view?.Find(member.Id) is { } seen)
-        {
-            // Either group's leader may be the first to notice a frozen node.
-            bool isUp = responds
-                ? seen.IsReachable || view.IsUp(seen)
-                : view.IsUp(seen) && pages?.Find(member.Id)?.IsReachable != false;
-            return new MemberFacts(member, MemberText.Name(seen), isUp, report?.Vitals);
-        }
-
+        bool responds = member.Id == status.Node || report?.Known is not null
+            || (view?.Find(member.Id) is null && status.Leader is not null && peer?.Link is { IsConnected: true });
         string name = MemberWatch.NameOf(member.Id, reports) ?? peer?.Address?.ToString() ?? member.Id.ToString();
-        return new MemberFacts(
-            member,
-            name,
-            responds || (status.Leader is not null && peer?.Link is { IsConnected: true }),
-            report?.Vitals
-        );
+        return new MemberFacts(member, name, responds, report?.Vitals);
     }
 
     private bool IsCovered(GroupActor group) =>
@@ -107,7 +71,7 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
         await QueryAsync(group) is { View: var view } progress
             ? progress.ToFacts(
                 group.Id,
-                [.. from each in view.Members where each.Member.IsVoter && view.IsUp(each) select each.Member]
+                view
             )
         : IsCovered(group) ? new GroupFacts(group.Id, null)
         : null;

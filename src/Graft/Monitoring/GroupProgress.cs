@@ -15,12 +15,26 @@ internal sealed record GroupProgress(MembersView View, LogIndex Overdue, LogInde
         View.Members.Any(member => View.IsUp(member) && !IsLagging(member.Node) && !IsUpToDate(member.Node));
 
     /// <summary>Classifies the nodes that are expected to vote in the group.</summary>
-    internal GroupFacts ToFacts(GroupId group, Member[] voters) =>
-        new(group, View)
+    /// <param name="group">The group.</param>
+    /// <param name="voters">The view that determines which members are voters and up, or null for none.</param>
+    internal GroupFacts ToFacts(GroupId group, MembersView? voters)
+    {
+        List<NodeId> expected = voters is null ? [] : ListExpected(voters);
+        return new GroupFacts(group, View)
         {
-            Lagging = [.. from voter in voters where IsLagging(voter.Id) select voter.Id],
-            Unverified = [.. from voter in voters where !IsLagging(voter.Id) && !IsUpToDate(voter.Id) select voter.Id],
+            Lagging = expected.FindAll(IsLagging),
+            Unverified = expected.FindAll(node => !IsLagging(node) && !IsUpToDate(node)),
         };
+    }
+
+    /// <summary>Lists the responsive voters of a view, except for witnesses that don't vote in this group.</summary>
+    internal List<NodeId> ListExpected(MembersView voters) =>
+        [
+            .. from member in voters.Members
+            where member.Member.IsVoter && voters.IsUp(member)
+            where !member.Member.IsWitness || View.Find(member.Node) is { Member.IsVoter: true }
+            select member.Node,
+        ];
 
     /// <summary>Returns whether a node is known to be unable to acknowledge new writes.</summary>
     internal bool IsLagging(NodeId node) =>

@@ -6,11 +6,16 @@ namespace Graft;
 internal sealed class FileFacts(NodeRuntime runtime, NodeOptions options, NodeSeams seams)
 {
     private readonly SharedRun<FactSet> _check = new();
+    private volatile FactSet _last = FactSet.Empty;
 
     /// <summary>Checks the files now. Concurrent reports share a check, so a hung disk blocks one thread.</summary>
     internal async ValueTask<NodeVitals> AddAsync(NodeVitals vitals)
     {
-        FactSet found = runtime.Scheduler.IsSimulated ? Check() : await _check.JoinAsync(CheckOnThreadAsync);
+        // A report about a stalled disk must not wait for that disk.
+        FactSet found = runtime.Scheduler.IsSimulated ? Check()
+            : runtime.Fitness.DiskDelay > GroupFitness.Limit ? _last
+            : await _check.JoinAsync(CheckOnThreadAsync);
+        _last = found;
         return vitals with { Facts = vitals.Facts.With(found) };
     }
 

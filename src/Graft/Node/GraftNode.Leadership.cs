@@ -30,6 +30,6 @@ public sealed partial class GraftNode
     /// <param name="hasFailed">Returns whether the application has failed recently. Called on any thread.</param>
     internal void DeclineLeadershipWhile(Func<bool> hasFailed) => _priorities.DeclineWhile(hasFailed);
 
-    /// <summary>Announces a shutdown, so that this node never again takes over because of its priority.</summary>
-    internal void BeginDraining() => _priorities.BeginDraining();
+    /// <summary>Announces a shutdown. The node is no longer ready, and never takes over by priority.</summary>
+    internal void BeginDraining() => _runtime.Fitness.BeginDraining();
 }

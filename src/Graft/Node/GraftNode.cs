@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Runtime.ExceptionServices;
 using Graft.Consensus;
 using Graft.Network;
@@ -248,19 +247,17 @@ public sealed partial class GraftNode : IAsyncDisposable
     public async Task<NodeStatus> StatusAsync()
     {
         CallerContext.Leave();
-        var groups = ImmutableArray.CreateBuilder<GroupStatus>();
-        foreach (GroupActor group in _runtime.AllGroups())
-        {
-            groups.Add(await group.GetGroupStatusAsync());
-        }
-
+        GroupActor[] actors = _runtime.AllGroups();
+        GroupStatus[] groups = await ContextTasks.WhenAllAsync(actors.Select(static each => each.GetGroupStatusAsync()));
         return new NodeStatus
         {
             Node = Id,
             Cluster = Cluster,
             Address = _options.Advertised ?? Address,
             Failure = Failed.IsCompleted ? await Failed : null,
-            Groups = groups.ToImmutable(),
+            Groups = [.. groups],
+            IsDraining = _runtime.Fitness.IsDraining,
+            LeadsCluster = _runtime.Find(DefaultGroup) is { View.Role: Role.Leader },
             StartupPending = StartupPending,
             PendingMembershipChange = Members.Pending,
         };

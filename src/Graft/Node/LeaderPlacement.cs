@@ -22,7 +22,6 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     private volatile SortedDictionary<GroupId, LeadershipClaim> _claims = [];
     private volatile ILeaderWork? _work;
     private volatile Func<bool> _hasFailed = static () => false;
-    private volatile bool _isDraining;
 
     /// <inheritdoc cref="GraftNode.DeclineLeadershipWhile"/>
     internal void DeclineWhile(Func<bool> hasFailed) => _hasFailed = hasFailed;
@@ -30,9 +29,6 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     /// <summary>Whether a node may take over from a leader. Equal priorities never displace each other.</summary>
     internal static bool Outranks(int claimant, int leader) =>
         claimant > leader || (Planted.EqualPriorityTakesOver && claimant == leader);
-
-    /// <inheritdoc cref="GraftNode.BeginDraining"/>
-    internal void BeginDraining() => _isDraining = true;
 
     /// <summary>Sets the work that takes precedence over priorities in its group; null if there is none.</summary>
     internal void SetWork(ILeaderWork? work) => _work = work;
@@ -154,7 +150,7 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     }
 
     private string? WhyNotLead() =>
-        _isDraining ? "it is shutting down"
+        runtime.Fitness.IsDraining ? "it is shutting down"
         : _hasFailed() ? "its application has failed recently"
         : null;
 }

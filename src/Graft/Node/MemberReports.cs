@@ -34,7 +34,7 @@ internal sealed class MemberReports
         {
             NodeVitals own = vitals is null ? DescribeSelf() : await vitals();
             own = SharedSettingRules.ElectionTimeout.Set(own, timeout);
-            return await Supplement!(await addresses.AddAsync(WithDisk(WithGroups(own))));
+            return await Supplement!(await addresses.AddAsync(runtime.Fitness.Describe(WithDisk(WithGroups(own)))));
         };
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
     }
@@ -152,17 +152,16 @@ internal sealed class MemberReports
     // The application's report may cover only the default group.
     private NodeVitals WithGroups(NodeVitals vitals)
     {
-        long delay = 0;
         string? snapshotFailure = null;
         foreach (GroupActor group in _runtime.AllGroups())
         {
             GroupView view = group.View;
-            delay = Math.Max(delay, group.ApplyDelay.Ticks);
             snapshotFailure ??= group.SnapshotFailure is { } failure ? $"{group.Id}: {failure}" : null;
-            bool isWorse = view.Halted is null ? vitals.Trouble.Length == 0 : !vitals.IsHalted;
+            bool isHalted = view.Halted is not null && !group.Fitness.IsHaltedEverywhere;
+            bool isWorse = isHalted ? !vitals.IsHalted : vitals is { Trouble.Length: 0, IsHalted: false };
             if (isWorse && (view.Halted?.Message ?? view.Divergence) is { } trouble)
             {
-                vitals = vitals with { Trouble = _runtime.Names.In(trouble), IsHalted = view.Halted is not null };
+                vitals = vitals with { Trouble = _runtime.Names.In(trouble), IsHalted = isHalted };
             }
 
             if (group.OnDisk is IExecutingStateMachine machine)
@@ -177,8 +176,7 @@ internal sealed class MemberReports
             }
         }
 
-        vitals = SnapshotRules.Failure.Set(vitals, snapshotFailure);
-        return StateRules.ApplyDelayTicks.Set(vitals, delay);
+        return SnapshotRules.Failure.Set(vitals, snapshotFailure);
 
         static string Either(string first, string? second) => first.Length > 0 ? first : second ?? "";
     }
@@ -188,10 +186,7 @@ internal sealed class MemberReports
         GroupActor[] groups = _runtime.AllGroups();
         bool isFull = vitals.IsDiskFull || Array.Exists(groups, static group => group.IsDiskFull);
         DiskUsage? usage = groups.FirstOrDefault()?.DiskUsage;
-        IdleDiskCheck? idle = _runtime.IdleDiskCheck;
-        TimeSpan delay = groups.Select(static group => group.LogDelay).Append(idle?.Delay ?? default).Max();
-        vitals = MachineRules.DiskDelayTicks.Set(vitals, delay.Ticks);
-        return MachineRules.DiskError.Set(vitals, idle?.Error) with
+        return vitals with
         {
             IsDiskFull = isFull,
             IsDiskLow = usage is { IsLow: true },

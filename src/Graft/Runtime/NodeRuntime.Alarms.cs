@@ -8,8 +8,6 @@ internal sealed partial class NodeRuntime
     /// <summary>Checks the node's files. Null if no other process can change the disk.</summary>
     internal FileWatch? Files => _seams.Disk.Tracking() is { } files ? new FileWatch(this, _log, files) : null;
 
-    internal IdleDiskCheck? IdleDiskCheck => _services?.Disk.IdleCheck;
-
     // All groups share the log. Each group makes a final attempt to transfer leadership.
     public void ReportStorage(StorageFailedException failure)
     {

@@ -48,6 +48,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         Scheduler = new NodeScheduler(seams.Context);
         Clock = new NodeClock(seams.Time);
         Flushes = new FlushWatch(seams.Time) { Told = OnFlushed };
+        Fitness = new NodeFitness(this);
         Meters = new NodeMeters(identity.Node, seams.Meters);
         NodeGauges.AddTo(Meters, AllGroups);
         _notes.AddRange(log.Recovery.Notes);
@@ -86,6 +87,8 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     /// <summary>Measures the log's fsync latency.</summary>
     internal FlushWatch Flushes { get; }
+
+    internal NodeFitness Fitness { get; }
 
     internal NodeMeters Meters { get; }
 
@@ -271,7 +274,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups)
         {
             Checking = () => Files?.Check(new NodeVitals()),
-            IdleCheck = new IdleDiskCheck(_seams.Disk.Tracking(), Clock, () => LogFlushes),
+            Watch = Fitness.Disk,
         };
         governor.ScheduleCheck();
         _services = new GroupServices
@@ -537,6 +540,7 @@ internal sealed partial class NodeRuntime : INodeFailure
 
     private void OnFlushed(FlushReport flush)
     {
+        Fitness.Disk.RecordFlush(flush);
         Meters.Flushed(flush);
         Events?.Flushed(flush);
     }

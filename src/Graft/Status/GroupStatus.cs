@@ -146,17 +146,24 @@ public sealed record GroupStatus
 
     /// <summary>
     /// Gets whether this node can serve the group: a leader is known, the node has not been removed, and its log has
-    /// not failed and is not being repaired. Except on a witness, the state machine must also be running and lag the
-    /// known commit index by at most a thousand entries.
+    /// not failed and is not being repaired. Except on a witness, the state machine must also be running. The node
+    /// must not be stalled, or stay behind the leader. A backlog that the leader has too doesn't count.
     /// </summary>
-    public bool IsReady =>
-        Raft is not null
-        && Leader is not null
-        && Removed is null
-        && Disk.Failure is null
-        && !Raft.IsRepairing
-        && !AwaitsSnapshot
-        && (IsWitness || (Halted is null && !IsRestoring && !IsApplyLagging));
+    public bool IsReady => IsAvailable && Impairment == Impairment.None;
+
+    /// <summary>Whether the node would be ready if it kept up with the leader's pace.</summary>
+    internal bool IsOnlyBehind => IsAvailable && Impairment is Impairment.LogBehind or Impairment.StateBehind;
+
+    /// <summary>Whether the node is stalled or behind.</summary>
+    internal Impairment Progress { get; init; }
+
+    /// <summary>Whether the group works on no node, and therefore doesn't affect this node's readiness.</summary>
+    internal bool IsOutOfService { get; init; }
+
+    private bool IsAvailable => Raft is not null && Leader is not null && Removed is null && Disk.Failure is null;
+
+    private Impairment Impairment =>
+        Impairments.Worst(!IsWitness && Halted is not null, AwaitsSnapshot || (!IsWitness && IsRestoring), Raft is { IsRepairing: true }, Progress);
 
     /// <summary>Whether the backlog exceeds what is normal for a state machine that is fed in batches.</summary>
     internal bool IsApplyLagging => ApplyLag > 1000;

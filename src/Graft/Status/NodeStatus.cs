@@ -34,11 +34,22 @@ public sealed record NodeStatus
     public string? StartupPending { get; init; }
 
     /// <summary>
-    /// Gets whether the node has completed its startup (<see cref="StartupPending"/>) and can serve all of its groups
-    /// (<see cref="GroupStatus.IsReady"/>).
+    /// Gets whether the node has completed its startup (<see cref="StartupPending"/>), is not shutting down, and can
+    /// serve its groups (<see cref="GroupStatus.IsReady"/>).
     /// </summary>
+    /// <remarks>
+    /// A group other than the default group is ignored if it has halted on all nodes, or has never had a leader. The
+    /// default group's leader may be behind in other groups, so that load alone never makes all nodes unready.
+    /// </remarks>
     public bool IsReady =>
-        Failure is null && StartupPending is null && !Groups.IsEmpty && Groups.All(static group => group.IsReady);
+        Failure is null && StartupPending is null && !IsDraining && !Groups.IsEmpty
+        && Groups.All(group => group.IsReady || group.IsOutOfService || (group.IsOnlyBehind && LeadsCluster));
+
+    /// <summary>Whether the node is shutting down.</summary>
+    internal bool IsDraining { get; init; }
+
+    /// <summary>Whether the node is the default group's leader.</summary>
+    internal bool LeadsCluster { get; init; }
 
     /// <summary>
     /// Gets a message about the membership changes that have not reached all groups yet, or an empty string. On the
@@ -54,6 +65,7 @@ public sealed record NodeStatus
     {
         IEnumerable<string> groups = Groups.Select(static group => $"{group.Group}: {group.Explain()}");
         groups = StartupPending is { } pending ? groups.Append(pending) : groups;
+        groups = IsDraining ? groups.Append("The node is shutting down.") : groups;
         groups = PendingMembershipChange.Length > 0 ? groups.Append(PendingMembershipChange) : groups;
         return string.Join(
             Environment.NewLine,

@@ -195,6 +195,11 @@ internal static class StatusExplanation
             );
         }
 
+        if (status.Progress.Describe() is { } impairment)
+        {
+            yield return $"This node can't serve the group, because {impairment}. Check its disk, network and load.";
+        }
+
         PendingStatus pending = status.Pending;
         if (pending.WritesHeld > 0)
         {

@@ -246,7 +246,7 @@ public sealed class StatusTests
                 },
                 ready with
                 {
-                    Commit = ready.Applied + 1001,
+                    Progress = Impairment.StateBehind,
                 },
                 ready with
                 {
@@ -255,8 +255,8 @@ public sealed class StatusTests
             ];
 
             Assert.All(others, status => Assert.False(status.IsReady));
-            Assert.True((ready with { Commit = ready.Applied + 1000 }).IsReady);
-            Assert.True((ready with { IsWitness = true, Commit = ready.Applied + 1001 }).IsReady);
+            Assert.True((ready with { Commit = ready.Applied + 100_000 }).IsReady);
+            Assert.True((ready with { IsWitness = true, IsRestoring = true }).IsReady);
         });
 
     [Fact]

@@ -164,7 +164,10 @@ internal sealed class RolloutCluster : IDisposable
             Network = _network.At(machine.Name),
             Context = process,
             Meters = _meters,
-            FlushTime = () => Random.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(8)),
+            FlushTime = () =>
+                Loop.Elapsed < machine.DiskHangsUntil
+                    ? machine.DiskHangsUntil - Loop.Elapsed
+                    : Random.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(8)),
         };
         machine.Node = await GraftNode.StartAsync(
             options,

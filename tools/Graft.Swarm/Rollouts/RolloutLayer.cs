@@ -17,6 +17,7 @@ internal sealed class RolloutLayer() : CountingLayer("rollout")
         cluster.Loop.Root.Start(async () =>
         {
             await new UnattendedOperator(cluster).RunAsync();
+            await ReadinessCheck.RunAsync(cluster);
             ended.SetResult();
         });
         cluster.Loop.RunUntil(ended.Task, TimeSpan.FromHours(1));

@@ -15,6 +15,8 @@ internal sealed class RolloutMachine(string name, MemberKind kind)
 
     internal required SimulatedDisk Disk { get; set; }
 
+    internal TimeSpan DiskHangsUntil { get; set; }
+
     /// <summary>Whether the node is started with the other machines as <c>Join</c>, instead of <c>Peers</c>.</summary>
     internal bool HasOnlySeeds { get; set; }
 
