@@ -150,7 +150,7 @@ internal sealed class NodeHealthCollector : IDisposable
             Commits = commits,
             CommitMedian = median,
             CommitSlow = slow,
-            FlushSlow = _flushes.Sum().Slow,
+            FlushSlow = _flushes.SlowOrMedian(),
             BackupAt = _backups.At,
             MissingCopies =
                 status.Role != Role.Leader ? null
@@ -192,7 +192,7 @@ internal sealed class NodeHealthCollector : IDisposable
             Commits = commits,
             CommitMedian = median,
             CommitSlow = slow,
-            FlushSlow = _flushes.Sum().Slow,
+            FlushSlow = _flushes.SlowOrMedian(),
         };
     }
 

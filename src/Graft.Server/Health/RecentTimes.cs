@@ -22,6 +22,9 @@ internal sealed class RecentTimes(Func<(double[] Bounds, long[] Counts)?> read, 
     // says nothing about a disk or network.
     private const int CountMin = 100;
 
+    // The minimum count for which the median shows a lasting condition rather than an outlier.
+    private const int MedianCountMin = 5;
+
     private readonly Lock _gate = new();
     private readonly Queue<(long At, long[] Counts)> _samples = new([(time.GetTimestamp(), [])]);
 
@@ -59,6 +62,16 @@ internal sealed class RecentTimes(Func<(double[] Bounds, long[] Counts)?> read, 
             all > 0 ? Quantile(bounds, counts, 0.5) : null,
             all >= CountMin ? Quantile(bounds, counts, 0.99) : null
         );
+    }
+
+    /// <summary>
+    /// Returns the 99th percentile of fsync times. The slowest disks never complete enough fsyncs for it, so a median
+    /// that is itself slow is returned instead, as a lower bound.
+    /// </summary>
+    internal TimeSpan? SlowOrMedian()
+    {
+        (_, long count, TimeSpan? median, TimeSpan? slow) = Sum();
+        return slow ?? (count >= MedianCountMin && DiskStatus.IsSlow(median!.Value) ? median : null);
     }
 
     /// <summary>

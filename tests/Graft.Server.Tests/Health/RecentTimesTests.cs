@@ -33,6 +33,18 @@ public sealed class RecentTimesTests
         Assert.Null(times.Sum().Slow);
     }
 
+    [Theory]
+    [InlineData(0, 4, null)]
+    [InlineData(0, 5, 1500.0)]
+    [InlineData(50, 5, null)]
+    [InlineData(0, 200, 1990.0)]
+    public void With_few_samples_a_slow_median_stands_in_for_the_percentile(long fast, long slow, double? milliseconds)
+    {
+        var times = new RecentTimes(() => ([0.001, 1, 2], [fast, 0, slow, 0]), _clock);
+
+        Assert.Equal(milliseconds, times.SlowOrMedian()?.TotalMilliseconds);
+    }
+
     [Fact]
     public void Before_the_first_measurement_there_is_nothing()
     {
