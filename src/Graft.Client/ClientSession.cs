@@ -20,6 +20,7 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
     private bool _isKeepAliveStarted;
     private long _lastUsed;
     private string? _lastOpenError;
+    private TimeSpan _openTimeout = options.AttemptTimeout;
 
     /// <summary>
     /// Assigns a sequence number to a write, opening a session if there is none. Waits while the maximum number of
@@ -186,6 +187,7 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
     private async Task<ulong?> OpenAsync()
     {
         byte[] lifetime = BitConverter.GetBytes(options.SessionLifetime.Ticks);
+        var deadline = new Deadline(time, _openTimeout);
         try
         {
             WriteResult opened = await leader.SendAsync(
@@ -197,18 +199,19 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                         lifetime
                     ).Encode(),
                 default,
-                options.AttemptTimeout,
-                new Deadline(time, options.AttemptTimeout),
+                _openTimeout,
+                deadline,
                 CancellationToken.None
             );
             StartKeepAlive();
             _openPause.Reset();
-            _lastOpenError = null;
+            (_lastOpenError, _openTimeout) = (null, options.AttemptTimeout);
             return opened.Index.Value;
         }
         catch (UnknownOutcomeException exception)
         {
             _lastOpenError = exception.Message;
+            _openTimeout = AttemptTimeouts.After(_openTimeout, deadline.Elapsed);
 
             // The group may have opened a session whose ID we never received. That session counts against the group's
             // session limit until it expires, so back off all of this client's writes before opening another.

@@ -35,7 +35,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// <param name="name">
     /// Identifies the write. Without a session, a request that may have taken effect is not resent.
     /// </param>
-    /// <param name="attemptTimeout">The timeout for one attempt.</param>
+    /// <param name="attemptTimeout">The timeout for the first attempt.</param>
     /// <param name="deadline">The deadline for all attempts together.</param>
     /// <param name="cancellation">Cancels the call.</param>
     /// <exception cref="RejectedException">The request had no effect.</exception>
@@ -75,6 +75,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             }
 
             NodeChannel line = route.Line;
+            TimeSpan sentAt = deadline.Elapsed;
             WriteAttempt attempt = await WriteAttempt.OfAsync(
                 line.Name,
                 line.CallAsync(
@@ -96,6 +97,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
                 throw end;
             }
 
+            attemptTimeout = AttemptTimeouts.After(attemptTimeout, deadline.Elapsed - sentAt);
             if (attempt.Reason != RejectReason.Overloaded)
             {
                 nodes.NotLeader(line);

@@ -26,6 +26,7 @@ public sealed class GraftGrpcClient : IDisposable
     private readonly TimeProvider _time;
     private readonly NodeChannels _nodes;
     private readonly WriteSession _session = new();
+    private TimeSpan _openTimeout;
 
     // Limits concurrent writes to the number of results that the cluster keeps per session. Further writes wait.
 #pragma warning disable CA2213 // Writes that Dispose aborts release their permits afterwards.
@@ -265,18 +266,23 @@ public sealed class GraftGrpcClient : IDisposable
             Lifetime = Duration.FromTimeSpan(_options.SessionLifetime),
             Group = _options.Group.Value,
         };
+        TimeSpan timeout = _openTimeout > TimeSpan.Zero ? _openTimeout : _options.AttemptTimeout;
+        RetryDeadline retry = Begin(timeout);
         try
         {
             V1.OpenSessionResponse opened = await CallWithRetryAsync(
-                (node, call) => node.Group.OpenSessionAsync(request, call),
+                (node, call) => node.Group.OpenSessionAsync(request, call.WithDeadline(retry.DeadlineOfAttempt(timeout))),
                 default,
-                Begin(_options.AttemptTimeout),
+                retry,
                 CancellationToken.None
             );
+            _openTimeout = TimeSpan.Zero;
             return opened.Session;
         }
         catch (UnknownOutcomeException exception)
         {
+            _openTimeout = AttemptTimeouts.After(timeout, timeout - retry.Left);
+
             // If the session was opened but the response was lost, the unused session simply expires.
             throw new RejectedException(RejectReason.TimedOut, exception.Message);
         }
@@ -411,5 +417,5 @@ public sealed class GraftGrpcClient : IDisposable
     }
 
     private CallOptions OptionsOf(RetryDeadline retry, CancellationToken cancellation) =>
-        new(deadline: retry.DeadlineOfAttempt(_options.AttemptTimeout), cancellationToken: cancellation);
+        new(deadline: retry.BeginAttempt(_options.AttemptTimeout), cancellationToken: cancellation);
 }

@@ -14,6 +14,8 @@ internal sealed class RetryDeadline(TimeProvider time, TimeSpan allowed, ulong s
 
     private readonly long _began = time.GetTimestamp();
     private readonly BackOff _pauses = new(PauseMin, PauseMax, new SeededRandom(seed));
+    private TimeSpan? _attemptTimeout;
+    private long _attemptBegan;
 
     internal TimeSpan Left => allowed - time.GetElapsedTime(_began);
 
@@ -26,10 +28,22 @@ internal sealed class RetryDeadline(TimeProvider time, TimeSpan allowed, ulong s
         return time.GetUtcNow().UtcDateTime + (left < attemptTimeout ? left : attemptTimeout);
     }
 
+    /// <summary>Like <see cref="DeadlineOfAttempt"/>, but allows more time after an attempt has timed out.</summary>
+    internal DateTime BeginAttempt(TimeSpan firstTimeout)
+    {
+        _attemptBegan = time.GetTimestamp();
+        return DeadlineOfAttempt(_attemptTimeout ??= firstTimeout);
+    }
+
     /// <summary>Waits before the next attempt, unless the delay would exceed the call's deadline.</summary>
     /// <returns>False if there is no time for another attempt.</returns>
     internal async ValueTask<bool> PauseAsync(TimeSpan minDelay, CancellationToken cancellation)
     {
+        if (_attemptTimeout is { } last)
+        {
+            _attemptTimeout = AttemptTimeouts.After(last, time.GetElapsedTime(_attemptBegan));
+        }
+
         TimeSpan pause = _pauses.Next();
         pause = pause > minDelay ? pause : minDelay;
         if (pause >= Left)
