@@ -82,4 +82,8 @@ internal static partial class Planted
     internal const bool InstallDropsMatchingLog = Id == nameof(InstallDropsMatchingLog); // G24
     internal const bool InstallKeepsMembership = Id == nameof(InstallKeepsMembership); // E12
     internal const bool OldSnapshotInstalled = Id == nameof(OldSnapshotInstalled); // G03
+
+    // Lengthened campaigns.
+    internal const bool CampaignNeverLengthens = Id == nameof(CampaignNeverLengthens); // slow disks
+    internal const bool LostVoteWaitTooShort = Id == nameof(LostVoteWaitTooShort); // slow disks
 }

@@ -95,8 +95,8 @@ public sealed class RaftOptions
     public TimeSpan? SnapshotStallTimeout { get; init; }
 
     /// <summary>
-    /// How long a disk write may be outstanding before the leader transfers leadership. Defaults to two election
-    /// timeouts.
+    /// How long the leader's disk may complete none of its pending writes before the leader transfers leadership to a
+    /// voter with a faster disk. Defaults to two election timeouts.
     /// </summary>
     public TimeSpan? DiskStallTimeout { get; init; }
 
@@ -106,6 +106,39 @@ public sealed class RaftOptions
     /// peer liveness itself.
     /// </summary>
     public TimeSpan? RestAfter { get; init; }
+
+    /// <summary>
+    /// The longest that a campaign waits for votes from slow disks. Also limits every other allowance for slow disks.
+    /// Must be less than a day. With the default of zero, a campaign ends at its election timeout.
+    /// </summary>
+    /// <remarks>
+    /// A node that has lost its vote waits out this time, so all voters must use the same value
+    /// (<see cref="WaitsOutCampaigns"/>).
+    /// </remarks>
+    public TimeSpan CampaignTimeMax { get; init; }
+
+    /// <summary>
+    /// Returns whether another voter is known to use the same <see cref="CampaignTimeMax"/>. Campaigns are lengthened
+    /// only while that holds for all voters, and never if this is null.
+    /// </summary>
+    public Func<NodeId, bool>? WaitsOutCampaigns { get; init; }
+
+    /// <summary>
+    /// How long a candidate may still count a vote that this node has forgotten: the longer of 1.5 T and
+    /// <see cref="CampaignTimeMax"/>, plus a third for clock drift.
+    /// </summary>
+    internal TimeSpan LostVoteWait =>
+        new(Math.Max(ElectionTimeout.Ticks * 2, Planted.LostVoteWaitTooShort ? 0 : CampaignTimeMax.Ticks * 4 / 3));
+
+    /// <summary>The disk latency below which the election timeout covers all writes of an election.</summary>
+    internal TimeSpan SlowWrite => Fraction(4);
+
+    /// <summary>
+    /// The time to add to a timeout that spans consecutive disk writes of the given latency. Each write may first have
+    /// to wait for an fsync that is already running. Zero for fast disks.
+    /// </summary>
+    internal TimeSpan AllowanceFor(TimeSpan latency, int writes = 1) =>
+        latency < SlowWrite ? TimeSpan.Zero : new(Math.Min(latency.Ticks * 2 * writes, CampaignTimeMax.Ticks));
 
     internal TimeSpan Heartbeat => HeartbeatInterval ?? Fraction(10);
 
@@ -181,6 +214,10 @@ public sealed class RaftOptions
         Require(SnapshotStall > TimeSpan.Zero, $"SnapshotStallTimeout ({SnapshotStall}) must be positive.");
         Require(RestAfter is null || RestAfter >= TimeSpan.Zero, $"RestAfter ({RestAfter}) must not be negative.");
         Require(DiskStall > TimeSpan.Zero, $"DiskStallTimeout ({DiskStall}) must be positive.");
+        Require(
+            CampaignTimeMax >= TimeSpan.Zero && CampaignTimeMax < TimeSpan.FromDays(1),
+            $"CampaignTimeMax ({CampaignTimeMax}) must not be negative, and must be less than one day."
+        );
     }
 
     // Runs for every input. Divide the ticks, because TimeSpan's division uses a double and would dominate the cost.

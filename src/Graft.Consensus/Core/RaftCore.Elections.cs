@@ -8,6 +8,9 @@ public sealed partial class RaftCore
     private ulong _campaigns;
     private CampaignReport? _lastCampaign;
 
+    // When we cast the vote that is not durable yet, or Instant.Never.
+    private Instant _votePendingSince = Instant.Never;
+
     /// <summary>
     /// Starts a campaign now instead of at the election timeout. The campaign still begins with a pre-vote.
     /// </summary>
@@ -141,8 +144,20 @@ public sealed partial class RaftCore
 
     private void OnElectionTimeout()
     {
+        if (_candidate is { IsPreVote: false } candidate && MayCampaign && IsOpen(candidate))
+        {
+            // Ask again, so that a lost message or a restarted voter costs no more time than with a new campaign.
+            if (candidate.AskedAt != Instant.Never)
+            {
+                RequestVotes(MessageKind.RequestVote, candidate, _term);
+            }
+
+            ResetElectionTimer();
+            return;
+        }
+
         // A stalled disk would hold back our vote requests, and every timeout would add to the backlog.
-        bool isDiskStalled = _now - _persist.OldestAt >= _options.ElectionTimeout;
+        bool isDiskStalled = _now - _persist.WaitingSince >= _options.ElectionTimeout;
         DropRefused();
         if (MayCampaign && !isDiskStalled && !IsYielding && !SkipsCampaign())
         {
@@ -157,6 +172,58 @@ public sealed partial class RaftCore
 
         ResetElectionTimer();
     }
+
+    // Whether votes still count. A new campaign would only repeat the fsyncs that this one is waiting for, so this one
+    // is lengthened. A split vote does need a new term, and so is given only the time that our own disk suggests.
+    private bool IsOpen(CandidateState candidate) =>
+        _now < candidate.TimesOutAt
+        || (
+            _now < candidate.AskedAt + _options.CampaignTimeMax
+            && (!candidate.HasRival || _now < candidate.TimesOutAt + OwnDiskAllowance)
+            && MayLengthenCampaign()
+        );
+
+    // Checked for each late vote, because a voter may have returned with an older release.
+    private bool MayLengthenCampaign()
+    {
+        foreach (Member member in _memberships.Latest.Members)
+        {
+            if (member.IsVoter && member.Id != _self && _options.WaitsOutCampaigns?.Invoke(member.Id) != true)
+            {
+                return false;
+            }
+        }
+
+        return !Planted.CampaignNeverLengthens;
+    }
+
+    private TimeSpan OwnDiskAllowance => _options.AllowanceFor(_persist.Latency);
+
+    // The vote requests have only now been sent, so the campaign's time starts here.
+    private void CountOwnVote(CandidateState candidate)
+    {
+        if (candidate.AskedAt == Instant.Never)
+        {
+            _electionAt = _now + _electionTimeout;
+            (candidate.AskedAt, candidate.TimesOutAt) = (_now, _electionAt);
+        }
+
+        candidate.Tally.Record(_self, granted: true);
+        ConcludeCampaign(candidate);
+    }
+
+    // Our vote has only now been sent, and the candidate may need other votes from equally slow disks.
+    private void OnVoteDurable()
+    {
+        if (IsVoteDelayed && _follower is { Leader: null })
+        {
+            _electionAt = _now + _electionTimeout + OwnDiskAllowance;
+        }
+
+        _votePendingSince = Instant.Never;
+    }
+
+    private bool IsVoteDelayed => _now - _votePendingSince >= _options.SlowWrite;
 
     private void BecomePreCandidate()
     {
@@ -200,7 +267,7 @@ public sealed partial class RaftCore
         ulong persistSequence = HasUnsubmitted ? _persist.NextSequence : _persist.NextSequence - 1;
         foreach (Member member in _memberships.Latest.Members)
         {
-            if (member.Id != _self && member.IsVoter)
+            if (member.Id != _self && member.IsVoter && candidate.Tally.TryReopen(member.Id))
             {
                 var request = Draft(kind, member.Id, Incarnation.Unknown) with
                 {
@@ -217,11 +284,13 @@ public sealed partial class RaftCore
     // A pre-vote is only a query (thesis §9.6). Even a grant leaves our term, vote and election timer unchanged.
     private StepOutcome HandlePreVote(in Message m)
     {
-        // Repairing takes precedence: a node that is asking for our term must learn that our term was lost.
+        // Repairing takes precedence: a node that is asking for our term must learn that our term was lost. A grant
+        // that waited behind a delayed vote would be sent with that vote, and depose the leader that the vote elects.
         MessageReason reason =
             IsTermUnknown ? MessageReason.Repairing
             : m.Term <= _term ? MessageReason.TermBehind
             : IsSticky ? MessageReason.LeaderAlive
+            : IsVoteDelayed ? MessageReason.VoteGiven
             : WhyNotVote(m);
         Send(
             Draft(MessageKind.PreVoteReply, m) with
@@ -340,9 +409,9 @@ public sealed partial class RaftCore
     private StepOutcome HandleRequestVoteReply(in Message m)
     {
         // Count a reply only for the campaign that requested it, or one term could have two leaders. Stop counting when
-        // the campaign times out: a voter that has since lost its log has forgotten the vote, and waits only that long
+        // the campaign is over: a voter that has since lost its log has forgotten the vote, and waits only that long
         // before participating again.
-        if (_candidate is not { IsPreVote: false } candidate || m.Sequence != candidate.Campaign || _now >= _electionAt)
+        if (_candidate is not { IsPreVote: false } candidate || m.Sequence != candidate.Campaign || !IsOpen(candidate))
         {
             return StepOutcome.Stale;
         }
@@ -355,6 +424,7 @@ public sealed partial class RaftCore
     private void RecordVote(CandidateState candidate, in Message m)
     {
         candidate.Tally.Record(m.From, m.IsGranted);
+        candidate.HasRival |= m.Reason == MessageReason.VoteGiven;
         _lastCampaign!.Record(m);
         _leaderHeard = _leaderHeard == m.From ? null : _leaderHeard;
     }
@@ -480,6 +550,7 @@ public sealed partial class RaftCore
             if (!Planted.VoteNotPersisted)
             {
                 MarkHardStateChanged();
+                _votePendingSince = _now;
             }
         }
     }

@@ -40,11 +40,14 @@ public sealed partial class RaftCore
         MarkBusy(leader);
         LogIndex first = _log.Last.Index.Next;
         _log.Append(_term, (ulong)sizes.Length);
+        long bytes = 0;
         foreach (int size in sizes)
         {
             leader.Sizes.Append(size);
+            bytes += size;
         }
 
+        leader.AddDiskWork(bytes, _now, _options.CampaignTimeMax);
         return new Proposal(ProposalRefusal.None, new EntryId(_term, first), _log.Last);
     }
 
@@ -142,9 +145,12 @@ public sealed partial class RaftCore
     }
 
     // The leader's own contact time for the quorum check. Unless it is the only voter, the leader counts toward the
-    // quorum only while its disk writes complete.
+    // quorum only while its disk has space and isn't hung: a voter that we can't reach may form a quorum with the rest.
+    // A disk that is merely slow still counts, because the next leader might depend on it too.
     private Instant OwnContact =>
-        _memberships.Latest.Quorum.Incoming.Voters == 1 ? _now : Instant.Earlier(_now, DiskPendingSince);
+        _memberships.Latest.Quorum.Incoming.Voters == 1
+            ? _now
+            : Instant.Earlier(Instant.Earlier(_now, LacksSpaceSince), _persist.WaitingSince + _options.CampaignTimeMax);
 
     private Instant ContactWithQuorum(LeaderState leader)
     {

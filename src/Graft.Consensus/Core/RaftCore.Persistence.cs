@@ -47,7 +47,7 @@ public sealed partial class RaftCore
 
         LogIndex before = _durable;
         bool isAdvanced = false;
-        while (_persist.TryAdvance(out EntryId last, out LogIndex ceiling))
+        while (_persist.TryAdvance(now, out EntryId last, out LogIndex ceiling))
         {
             isAdvanced = true;
 
@@ -117,6 +117,7 @@ public sealed partial class RaftCore
         if (_persist.CompletedThrough >= _hardStateIn && !_isHardStateDirty)
         {
             _hardStateIn = 0;
+            OnVoteDurable();
         }
 
         if (_repair is not null)
@@ -133,8 +134,7 @@ public sealed partial class RaftCore
         }
         else if (_candidate is { IsPreVote: false } candidate && _persist.CompletedThrough >= candidate.OwnVoteIn)
         {
-            candidate.Tally.Record(_self, granted: true);
-            ConcludeCampaign(candidate);
+            CountOwnVote(candidate);
         }
         else if (_follower is { } follower)
         {

@@ -50,14 +50,15 @@ public sealed partial class RaftCore
         }
     }
 
-    // Queries the other voters' terms with pre-votes, which change no state on either side. A rejection carries the
+    // Queries the other members' terms with pre-votes, which change no state on either side. A rejection carries the
     // voter's term, and a grant implies that the voter's term is not higher than ours.
     private void RequestTerms(Repair repair)
     {
         ulong sequence = ++_campaigns;
+        repair.RecordRequest(sequence, _now);
         foreach (Member member in _memberships.Latest.Members)
         {
-            if (member.Id != _self && member.IsVoter && !repair.HasHeardTerm(member.Id))
+            if (member.Id != _self && !repair.HasHeardTerm(member.Id))
             {
                 Send(
                     Draft(MessageKind.PreVote, member.Id, Incarnation.Unknown) with
@@ -79,7 +80,7 @@ public sealed partial class RaftCore
             return StepOutcome.Stale;
         }
 
-        repair.RecordTerm(m.From);
+        repair.RecordTerm(m.From, m.Sequence);
         TryEndRepair();
         return StepOutcome.Accepted;
     }
@@ -94,7 +95,7 @@ public sealed partial class RaftCore
 
         var durableLast = new EntryId(_log.TermAt(_durable), _durable);
         var committed = new EntryId(_log.TermAt(stored), stored);
-        if (repair.IsDone(durableLast, committed, _memberships.At(stored, out _), _term, _now))
+        if (repair.IsDone(durableLast, committed, _memberships.At(stored, out _), _term))
         {
             EndRepair();
         }

@@ -342,7 +342,7 @@ public sealed partial class RaftCore
         if (progress is { IsNonVoter: true, State: ProgressState.Replicate })
         {
             LogIndex applied = LogIndex.Min(progress.Match, progress.StateLag.Applied);
-            progress.CatchUp.Advance(applied, _log.Last.Index, _now, _options.ElectionTimeout);
+            progress.CatchUp.Advance(applied, _log.Last.Index, _now, _options.ElectionTimeout + OwnDiskAllowance);
             PromoteCaughtUp(leader);
         }
     }
@@ -468,7 +468,8 @@ public sealed partial class RaftCore
                 progress.LastAdvance = _now;
             }
 
-            if (progress == leader.Self || _now - progress.LastAdvance < _options.ElectionTimeout)
+            TimeSpan timeout = _options.ElectionTimeout + _options.AllowanceFor(progress.Pace.SteadyLatency);
+            if (progress == leader.Self || _now - progress.LastAdvance < timeout)
             {
                 continue;
             }

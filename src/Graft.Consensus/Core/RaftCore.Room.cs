@@ -16,15 +16,14 @@ public sealed partial class RaftCore
     /// <summary>The highest index included in a persist request so far.</summary>
     public LogIndex OrderedIndex => _submitted;
 
-    /// <summary>When the oldest incomplete persist request was issued, or <see cref="Instant.Never"/>.</summary>
-    internal Instant OldestPersistAt => _persist.OldestAt;
+    /// <inheritdoc cref="PersistQueue.WaitingSince"/>
+    internal Instant OldestPersistAt => _persist.WaitingSince;
 
     // When we started waiting for the disk, either for a write to complete or for free space. Instant.Never if we
     // aren't waiting.
-    private Instant DiskPendingSince =>
-        _full is { } full && full.Stored < _log.Last.Index
-            ? Instant.Earlier(full.Since, _persist.OldestAt)
-            : _persist.OldestAt;
+    private Instant DiskPendingSince => Instant.Earlier(LacksSpaceSince, _persist.WaitingSince);
+
+    private Instant LacksSpaceSince => _full is { } full && full.Stored < _log.Last.Index ? full.Since : Instant.Never;
 
     // The last entry that counts in elections. Uncommitted entries that the disk rejected were never acknowledged, so
     // no node relies on them. If they counted, a node with a full disk would reject every candidate that lacks them,

@@ -116,8 +116,8 @@ public sealed partial class RaftCore
             : _awaitsGap ? Leaderlessness.AwaitingGap
             : LacksSpaceForCommitted ? Leaderlessness.DiskStalled
             : !MayCampaign ? Leaderlessness.CannotLead
+            : _now - _persist.WaitingSince >= _options.ElectionTimeout ? Leaderlessness.DiskStalled
             : _candidate is not null ? Leaderlessness.WaitingForVotes
-            : _now - _persist.OldestAt >= _options.ElectionTimeout ? Leaderlessness.DiskStalled
             : _lastCampaign is { } last && last.Term >= _term ? Leaderlessness.CampaignRefused
             : Leaderlessness.WaitingForTimeout;
     }

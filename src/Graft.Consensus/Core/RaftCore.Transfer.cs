@@ -3,6 +3,9 @@ namespace Graft.Consensus;
 // Transfer of leadership: thesis §3.10.
 public sealed partial class RaftCore
 {
+    // On equal disks, one write may wait for three fsyncs while another waits for one.
+    private const int FasterDiskFactor = 4;
+
     private Handover? _handover;
     private TransferResult? _transferResult;
 
@@ -11,7 +14,8 @@ public sealed partial class RaftCore
     /// </summary>
     /// <param name="target">A voter that stores payloads, or null to choose the most up-to-date one.</param>
     /// <param name="timeout">
-    /// The time after which an unfinished transfer is abandoned and writes resume. Capped at two election timeouts.
+    /// The time after which an unfinished transfer is abandoned and writes resume. Capped at two election timeouts,
+    /// plus an allowance for slow disks (<see cref="RaftOptions.CampaignTimeMax"/>).
     /// </param>
     /// <param name="now">The current time.</param>
     /// <exception cref="ArgumentOutOfRangeException">
@@ -68,9 +72,20 @@ public sealed partial class RaftCore
             return TransferRefusal.NobodyEligible;
         }
 
-        TimeSpan maxTimeout = _options.ElectionTimeout * 2;
+        TimeSpan maxTimeout = _options.ElectionTimeout + TransferTimeout(successor);
         BeginTransfer(leader, successor, timeout < maxTimeout ? timeout : maxTimeout, isForStalledDisk: false);
         return TransferRefusal.None;
+    }
+
+    /// <summary>
+    /// The time that a transfer to a voter (or, if null, to the best successor) should be given: an election timeout,
+    /// plus the time that slow disks need to store the last entries and then a vote.
+    /// </summary>
+    internal TimeSpan TransferTimeout(NodeId? target)
+    {
+        Progress? progress = (target ?? Successor) is { } node ? _leader?.Tracker.Find(node) : null;
+        long latency = Math.Max(_persist.Latency.Ticks, progress?.Pace.SteadyLatency.Ticks ?? 0);
+        return _options.ElectionTimeout + _options.AllowanceFor(new TimeSpan(latency), writes: 2);
     }
 
     /// <summary>Whether this node is the leader and a leadership transfer is in progress.</summary>
@@ -171,17 +186,32 @@ public sealed partial class RaftCore
     private void CheckDisk(LeaderState leader)
     {
         bool isFree = leader.Transfer is null && _transferResult is null;
-        if (isFree && _now - DiskPendingSince >= _options.DiskStall && BestRunningSuccessor(leader) is { } successor)
+        if (
+            isFree
+            && _now - DiskPendingSince >= _options.DiskStall
+            && BestSuccessor(leader, needsFasterDisk: LacksSpaceSince == Instant.Never) is { } successor
+            && !IsMemberHalted(successor)
+        )
         {
-            BeginTransfer(leader, successor, _options.ElectionTimeout, isForStalledDisk: true);
+            BeginTransfer(leader, successor, TransferTimeout(successor), isForStalledDisk: true);
         }
+    }
+
+    // Whether a member has stored entries that our disk hasn't, in a fraction of the time that we have been waiting.
+    // That proves nothing during a bulk write, when equal disks pause at different times for their large fsyncs. Once
+    // our disk counts as hung, any disk that makes progress is faster.
+    private bool HasFasterDisk(LeaderState leader, Progress progress)
+    {
+        TimeSpan waited = _now - _persist.WaitingSince;
+        bool isFaster = _now >= leader.DiskBusyUntil && progress.Pace.LatencyAt(_now) <= waited / FasterDiskFactor;
+        return progress.Match > _durable && (isFaster || waited >= _options.CampaignTimeMax);
     }
 
     /// <summary>
     /// Returns the responsive, non-witness voter with the highest match index, preferring voters whose state machine is
     /// neither halted nor far behind, and then those with a higher <see cref="HostRank"/>. Ties go to the lowest ID.
     /// </summary>
-    private NodeId? BestSuccessor(LeaderState leader)
+    private NodeId? BestSuccessor(LeaderState leader, bool needsFasterDisk = false)
     {
         Progress? best = null;
         foreach (Progress progress in leader.Tracker.All)
@@ -190,6 +220,7 @@ public sealed partial class RaftCore
                 progress != leader.Self
                 && progress.State == ProgressState.Replicate
                 && IsEligible(progress.Id)
+                && (!needsFasterDisk || HasFasterDisk(leader, progress))
                 && _now - progress.LastContact < _options.ElectionTimeout;
             if (canLead && (best is null || IsFitter(progress, best)))
             {
@@ -213,7 +244,7 @@ public sealed partial class RaftCore
     {
         if (leader.Transfer is { } transfer && _transferResult is null)
         {
-            _handover = new Handover(transfer.Target, _now + _options.ElectionTimeout);
+            _handover = new Handover(transfer.Target, _now + TransferTimeout(transfer.Target));
         }
     }
 

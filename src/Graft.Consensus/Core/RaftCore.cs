@@ -130,8 +130,7 @@ public sealed partial class RaftCore
         LogIndex floor = LogIndex.Max(_log.Base.Index, _snapshot?.Last.Index ?? LogIndex.Zero);
         _commit = LogIndex.Max(floor, LogIndex.Min(restored.HardState.Commit, _log.Last.Index));
 
-        // A campaign lasts less than 1.5 election timeouts by the candidate's clock.
-        _repair = restored.Lost is null ? null : new Repair(restored.Lost, _self, now + (options.ElectionTimeout * 2));
+        _repair = restored.Lost is null ? null : new Repair(restored.Lost, _self, now + options.LostVoteWait);
         _durable = _log.Last.Index;
         _submitted = _log.Last.Index;
         if (_repair is not null)

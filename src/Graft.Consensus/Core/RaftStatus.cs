@@ -89,7 +89,7 @@ public sealed record RaftStatus
     public required bool IsResting { get; init; }
 
     /// <summary>
-    /// How long the oldest outstanding write has waited for the disk or for free space, or zero if there is none.
+    /// How long writes have waited for free space, or for the disk to complete any of them. Zero if there are none.
     /// </summary>
     public required TimeSpan DiskOwesFor { get; init; }
 

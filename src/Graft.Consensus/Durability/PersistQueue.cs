@@ -22,6 +22,7 @@ internal sealed class PersistQueue
     private Order[] _ring = new Order[8];
     private int _head;
     private int _count;
+    private Instant _advancedAt = Instant.DistantPast;
 
     /// <summary>The sequence number of the next request, starting at 1.</summary>
     internal ulong NextSequence { get; private set; } = 1;
@@ -37,9 +38,13 @@ internal sealed class PersistQueue
     private ulong FirstOutstanding => NextSequence - (ulong)_count;
 
     /// <summary>
-    /// When the oldest outstanding request was issued, or <see cref="Instant.Never"/> if there is none.
+    /// Since when requests have been outstanding without any progress, or <see cref="Instant.Never"/> if there is no
+    /// request. A backlog that is being worked off is not a stall.
     /// </summary>
-    internal Instant OldestAt => _count == 0 ? Instant.Never : _ring[_head].At;
+    internal Instant WaitingSince => _count == 0 ? Instant.Never : Instant.Later(_ring[_head].At, _advancedAt);
+
+    /// <summary>How long the last completed request was outstanding.</summary>
+    internal TimeSpan Latency { get; private set; }
 
     internal void Add(in PersistOrder order, LogIndex ceiling, Instant now)
     {
@@ -76,9 +81,10 @@ internal sealed class PersistQueue
     }
 
     /// <summary>Dequeues the oldest request if it is complete.</summary>
+    /// <param name="now">The current time.</param>
     /// <param name="last">The request's last entry.</param>
     /// <param name="ceiling">The lowest truncation point among the requests still outstanding.</param>
-    internal bool TryAdvance(out EntryId last, out LogIndex ceiling)
+    internal bool TryAdvance(Instant now, out EntryId last, out LogIndex ceiling)
     {
         (last, ceiling) = (default, new LogIndex(ulong.MaxValue));
         if (_count == 0 || !(_ring[_head].IsComplete || Planted.ReceiptsCountOutOfOrder))
@@ -87,6 +93,7 @@ internal sealed class PersistQueue
         }
 
         last = _ring[_head].Given.Last;
+        (_advancedAt, Latency) = (now, now - _ring[_head].At);
         CompletedThrough = FirstOutstanding;
         _head = (_head + 1) & (_ring.Length - 1);
         _count--;

@@ -26,4 +26,15 @@ internal sealed class CandidateState
     /// completes.
     /// </summary>
     internal ulong OwnVoteIn { get; set; }
+
+    /// <summary>
+    /// When our own vote became durable and the vote requests were sent. No other vote of this campaign is older.
+    /// </summary>
+    internal Instant AskedAt { get; set; } = Instant.Never;
+
+    /// <summary>When the campaign ends, unless it is lengthened.</summary>
+    internal Instant TimesOutAt { get; set; } = Instant.Never;
+
+    /// <summary>Whether a voter has voted for another candidate in this term, so that the vote may be split.</summary>
+    internal bool HasRival { get; set; }
 }

@@ -25,6 +25,19 @@ internal sealed class VoteTally
     /// <summary>Records a vote. Only a voter's first reply counts.</summary>
     internal void Record(NodeId voter, bool granted) => _votes.TryAdd(voter, granted);
 
+    /// <summary>Forgets a voter's rejection, so that its next reply counts.</summary>
+    /// <returns>False if the voter has already granted its vote.</returns>
+    internal bool TryReopen(NodeId voter)
+    {
+        if (_votes.TryGetValue(voter, out bool isGranted) && isGranted)
+        {
+            return false;
+        }
+
+        _votes.Remove(voter);
+        return true;
+    }
+
     /// <summary>
     /// Returns the outcome of the vote. Counts only the voters of <paramref name="membership"/>, separately for the
     /// incoming and outgoing halves of a joint configuration.

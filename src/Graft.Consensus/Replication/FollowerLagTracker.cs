@@ -13,11 +13,19 @@ namespace Graft.Consensus;
 internal sealed class FollowerLagTracker
 {
     private LogIndex _target;
+    private LogIndex _stored;
     private Instant _since;
+    private TimeSpan _latency;
     private bool _isTooSlow;
     private bool _isExcused;
 
     internal FollowerLagTracker(LogIndex last, Instant since) => Begin(last, since);
+
+    /// <summary>The shorter of the last two rounds that stored entries, which ignores a single outage.</summary>
+    internal TimeSpan SteadyLatency { get; private set; }
+
+    /// <summary>The duration of the last round that stored entries, or of the current round if longer.</summary>
+    internal TimeSpan LatencyAt(Instant now) => now - _since > _latency ? now - _since : _latency;
 
     internal bool IsKeepingUp(Instant now, TimeSpan electionTimeout) => !_isTooSlow && now - _since < electionTimeout;
 
@@ -30,6 +38,12 @@ internal sealed class FollowerLagTracker
     {
         if (match >= _target)
         {
+            if (match > _stored)
+            {
+                TimeSpan latency = now - _since;
+                (SteadyLatency, _latency, _stored) = (latency < _latency ? latency : _latency, latency, match);
+            }
+
             (_isTooSlow, _target, _since, _isExcused) = (now - _since >= electionTimeout, last, now, false);
         }
     }

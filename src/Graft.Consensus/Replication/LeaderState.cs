@@ -3,6 +3,9 @@ namespace Graft.Consensus;
 /// <summary>The state of one leadership. It is discarded when the leader steps down.</summary>
 internal sealed class LeaderState
 {
+    // A modest disk writes several times as much, but a node also preallocates the log and updates its state.
+    private const double ModestBytesPerSecond = 2 << 20;
+
     internal LeaderState(RaftOptions options, LogIndex lastBefore, Instant now)
     {
         FirstIndex = lastBefore.Next;
@@ -91,4 +94,13 @@ internal sealed class LeaderState
 
     /// <summary>The lowest uncommitted index that a read with a confirmed round waits for.</summary>
     internal LogIndex? ReadsAwaitCommit { get; set; }
+
+    /// <summary>The time until which the recent proposals could keep a healthy disk of modest bandwidth busy.</summary>
+    internal Instant DiskBusyUntil { get; private set; } = Instant.DistantPast;
+
+    internal void AddDiskWork(long bytes, Instant now, TimeSpan limit) =>
+        DiskBusyUntil = Instant.Earlier(
+            Instant.Later(DiskBusyUntil, now) + TimeSpan.FromSeconds(bytes / ModestBytesPerSecond),
+            now + limit
+        );
 }

@@ -21,6 +21,15 @@ internal static class WireFeatures
     /// <summary>The node can apply entries that open a session with an owner.</summary>
     internal const ulong BoundSessions = 4;
 
+    /// <summary>After losing its vote, the node waits out a campaign of <see cref="CampaignSecondsMax"/>.</summary>
+    internal const ulong LongCampaigns = 128;
+
+    /// <summary>
+    /// The cap that <see cref="LongCampaigns"/> stands for, whatever a node's election timeout. It lets a vote wait for
+    /// four fsyncs of two seconds. Another value would need another bit.
+    /// </summary>
+    internal const int CampaignSecondsMax = 9;
+
     /// <summary>All features that this build supports.</summary>
-    internal const ulong All = ReportsDurable | Fragments | BoundSessions;
+    internal const ulong All = ReportsDurable | Fragments | BoundSessions | LongCampaigns;
 }

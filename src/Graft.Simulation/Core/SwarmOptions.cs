@@ -31,6 +31,8 @@ internal sealed class SwarmOptions
 
     internal TimeSpan? SnapshotStall { get; private set; }
 
+    internal TimeSpan CampaignTimeMax => Seed % 2 == 0 ? ElectionTimeout * 4 : TimeSpan.Zero;
+
     internal TimeSpan? DiskStall { get; private set; }
 
     internal TimeSpan? RestAfter { get; private set; }
@@ -136,6 +138,8 @@ internal sealed class SwarmOptions
             SnapshotStallTimeout = SnapshotStall,
             DiskStallTimeout = DiskStall,
             RestAfter = RestAfter,
+            CampaignTimeMax = CampaignTimeMax,
+            WaitsOutCampaigns = static _ => true,
         };
 
     public override string ToString()

@@ -238,7 +238,7 @@ public sealed partial class World
             // timer.
             node.Transfer.IsOpen = true;
             node.Transfer.IsNew = true;
-            node.Transfer.EndsBy = now + timeout + (_options.ElectionTimeout * 2);
+            node.Transfer.EndsBy = now + timeout + (_options.ElectionTimeout * 2) + _options.CampaignTimeMax;
         }
     }
 

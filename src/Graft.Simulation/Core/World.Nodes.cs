@@ -118,7 +118,7 @@ public sealed partial class World
             node.Seen.PausedAt = now;
             if (node.Transfer.IsOpen)
             {
-                node.Transfer.EndsBy = Instant.Later(node.Transfer.EndsBy, now + (_options.ElectionTimeout * 2));
+                node.Transfer.EndsBy = Instant.Later(node.Transfer.EndsBy, now + (_options.ElectionTimeout * 2) + _options.CampaignTimeMax);
             }
         }
     }

@@ -158,7 +158,7 @@ internal sealed class Leadership(
                     : Deferral.HasLongWrite ? "the leader is executing a long write"
                     : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex
                         ? "a membership change is in progress"
-                    : core.TransferLeadership(claimant, electionTimeout, isLeaving: false, now) switch
+                    : core.TransferLeadership(claimant, core.TransferTimeout(claimant), isLeaving: false, now) switch
                     {
                         TransferRefusal.None => null,
                         TransferRefusal.InProgress => "another leadership transfer is in progress",

@@ -226,10 +226,7 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
         TransferResult result;
         try
         {
-            result = await group.TransferAsync(
-                successor,
-                left < group.ElectionTimeout * 2 ? WaitTime.Clamp(left) : group.ElectionTimeout * 2
-            );
+            result = await group.TransferAsync(successor, WaitTime.Clamp(left));
         }
         catch (RejectedException rejection) when (rejection.Reason == RejectReason.Malformed)
         {

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -141,6 +142,8 @@ internal sealed partial class NodeRuntime
             Incarnation = _log.Incarnation,
             Seed = _random.NextUInt64(),
             ElectionTimeout = setup.ElectionTimeout,
+            CampaignTimeMax = TimeSpan.FromSeconds(WireFeatures.CampaignSecondsMax),
+            WaitsOutCampaigns = node => _services!.Peers.Supports(node, WireFeatures.LongCampaigns) == true,
             EntryBytesMax = EntryBytesMax,
             SoleVoterDelayMax = TimeSpan.FromSeconds(1),
             VotersMin = setup.Settings.Formation is { } formation ? () => formation.VotersMin : null,

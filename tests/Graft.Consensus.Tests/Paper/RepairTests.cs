@@ -228,8 +228,11 @@ public sealed class RepairTests
         AnswerTerms(node, term: 3, Two, Three, Four);
         Assert.True(node.Core.IsRepairing);
 
+        node.Forget();
         node.Pass(T * 2);
         node.Receive(Heartbeat(Two, 3, commit: 4));
+        Assert.True(node.Core.IsRepairing);
+        AnswerTerms(node, term: 3, Two, Three, Four);
 
         Assert.False(node.Core.IsRepairing);
     }

@@ -11,7 +11,7 @@ public sealed class PersistQueueTests
 
         Assert.True(queue.Complete(Receipt(3, 9)));
         Assert.True(queue.Complete(Receipt(2, 7)));
-        Assert.False(queue.TryAdvance(out _, out _));
+        Assert.False(queue.TryAdvance(default, out _, out _));
         Assert.Equal((0UL, 3), (queue.CompletedThrough, queue.Outstanding));
 
         Assert.True(queue.Complete(Receipt(1, 5)));
@@ -46,31 +46,31 @@ public sealed class PersistQueueTests
         queue.Complete(Receipt(1, 12));
         queue.Complete(Receipt(2, 14));
 
-        Assert.True(queue.TryAdvance(out EntryId last, out LogIndex ceiling));
+        Assert.True(queue.TryAdvance(default, out EntryId last, out LogIndex ceiling));
         Assert.Equal((EntryId.Of(1, 12), new LogIndex(9)), (last, ceiling));
-        Assert.True(queue.TryAdvance(out _, out ceiling));
+        Assert.True(queue.TryAdvance(default, out _, out ceiling));
         Assert.Equal(new LogIndex(9), ceiling);
 
         queue.Complete(Receipt(3, 15));
-        Assert.True(queue.TryAdvance(out _, out ceiling));
+        Assert.True(queue.TryAdvance(default, out _, out ceiling));
         Assert.Equal(NoCeiling, ceiling);
     }
 
     [Fact]
-    public void OldestAt_is_the_time_of_the_oldest_incomplete_write()
+    public void WaitingSince_is_the_time_of_the_oldest_incomplete_write()
     {
         var queue = new PersistQueue();
-        Assert.Equal(Instant.Never, queue.OldestAt);
+        Assert.Equal(Instant.Never, queue.WaitingSince);
         queue.Add(Order(1, 1), NoCeiling, new Instant(10));
         queue.Add(Order(2, 2), NoCeiling, new Instant(20));
 
         queue.Complete(Receipt(2, 2));
         Advance(queue);
-        Assert.Equal(new Instant(10), queue.OldestAt);
+        Assert.Equal(new Instant(10), queue.WaitingSince);
 
         queue.Complete(Receipt(1, 1));
         Advance(queue);
-        Assert.Equal(Instant.Never, queue.OldestAt);
+        Assert.Equal(Instant.Never, queue.WaitingSince);
     }
 
     [Theory] // random receipt order and queue depth, checked against a set of missing receipts
@@ -120,7 +120,7 @@ public sealed class PersistQueueTests
     private static ulong[] Advance(PersistQueue queue)
     {
         var lasts = new List<ulong>();
-        while (queue.TryAdvance(out EntryId last, out _))
+        while (queue.TryAdvance(default, out EntryId last, out _))
         {
             lasts.Add(last.Index.Value);
         }
