@@ -10,7 +10,7 @@ internal sealed class Arguments
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                        [--rot] [--effects] [--write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk|rollout] [--budget-seeds K]
+               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk|slow|rollout] [--budget-seeds K]
                        [--budget SECONDS] [--only NAME,...] [--part I/N]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
@@ -21,6 +21,7 @@ internal sealed class Arguments
                                program  complete nodes with applications that write their own SQLite file
                                files    replicated directories on a model of the file system
                                disk     complete SQL nodes on small disks, which must keep accepting writes
+                               slow     complete nodes on slow and hanging disks, which must keep committing writes
                                rollout  complete nodes that are restarted, wiped and replaced whenever all are ready
                                input    generated SQL on three databases, compared with plain SQLite
           --seeds N          number of seeds to run
@@ -45,6 +46,7 @@ internal sealed class Arguments
           --part I/N         with --kill-table: divide the planted bugs into N parts, and check only part I
         """;
 
+    private const string LayerNames = "core, log, node, sqlite, program, files, disk, slow, rollout or input";
     private const int EffectsEach = 4;
 
     internal bool IsKillTable { get; private set; }
@@ -66,6 +68,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate SQL nodes on disks of a fixed capacity.</summary>
     internal bool IsDisk { get; private set; }
+
+    /// <summary>Whether to simulate nodes on slow disks.</summary>
+    internal bool IsSlow { get; private set; }
 
     /// <summary>Whether to simulate an unattended operator.</summary>
     internal bool IsRollout { get; private set; }
@@ -147,13 +152,14 @@ internal sealed class Arguments
                     layer = value;
                     problem = value is not null
                         ? null
-                        : "--layer requires a value: core, log, node, sqlite, program, files, disk, rollout or input.";
+                        : $"--layer requires a value: {LayerNames}.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
                     arguments.IsProgram = value == "program";
                     arguments.IsFiles = value == "files";
                     arguments.IsDisk = value == "disk";
+                    arguments.IsSlow = value == "slow";
                     arguments.IsRollout = value == "rollout";
                     arguments.IsInput = value == "input";
                     i++;
@@ -257,9 +263,9 @@ internal sealed class Arguments
 
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "rollout"
+            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "slow" or "rollout"
                 ? null
-                : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk or rollout, "
+                : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk, slow or rollout, "
                     + $"but was '{layer}'.";
         }
 
@@ -271,9 +277,9 @@ internal sealed class Arguments
 
         return layer switch
         {
-            null => "--layer is required. Choose core, log, node, sqlite, program, files, disk, rollout or input.",
-            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "rollout" or "input") =>
-                $"--layer must be core, log, node, sqlite, program, files, disk, rollout or input, but was '{layer}'.",
+            null => $"--layer is required. Choose {LayerNames}.",
+            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "slow" or "rollout" or "input") =>
+                $"--layer must be {LayerNames}, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,

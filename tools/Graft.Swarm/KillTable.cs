@@ -44,6 +44,7 @@ internal sealed partial class KillTable
         [
             .. lists
                 .SelectMany(list => ReadBugs(root, list))
+                .Where(bug => bug.NeedsSlowDisks == arguments.IsSlow)
                 .Where(bug => bug.NeedsFiniteDisk == arguments.IsDisk && bug.NeedsRollout == arguments.IsRollout),
         ];
         if (arguments.Only is { } only)
@@ -239,6 +240,7 @@ internal sealed partial class KillTable
             : _arguments.IsProgram ? "program"
             : _arguments.IsFiles ? "files"
             : _arguments.IsDisk ? "disk"
+            : _arguments.IsSlow ? "slow"
             : _arguments.IsRollout ? "rollout"
             : "core";
         return [.. rot, .. _arguments.WorkloadOptions, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
@@ -338,6 +340,8 @@ internal sealed partial class KillTable
     /// <summary>One entry in a project's list of planted bugs.</summary>
     internal readonly record struct Bug(string Project, string Name, string Exhibit)
     {
+        internal bool NeedsSlowDisks => Exhibit == "slow disks";
+
         internal bool NeedsFiniteDisk => Exhibit == "disk-space.md";
 
         internal bool NeedsRollout => Exhibit is "node.md, R12" or "node.md, R13";

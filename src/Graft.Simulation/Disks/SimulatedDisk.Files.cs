@@ -7,6 +7,9 @@ public sealed partial class SimulatedDisk
 {
     private byte[] _zeros = [];
 
+    /// <summary>The total size of all writes so far.</summary>
+    internal long WrittenBytes { get; private set; }
+
     /// <summary>
     /// Returns a copy that is never modified. All-zero buffers of the same length, as used to zero-fill segments, share
     /// one array.
@@ -78,6 +81,7 @@ public sealed partial class SimulatedDisk
 
         if (written > 0)
         {
+            WrittenBytes += written;
             PutData(inode, written == data.Length ? data : data[..written], offset, fault);
         }
 

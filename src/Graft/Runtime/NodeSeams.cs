@@ -98,6 +98,9 @@ public sealed record NodeSeams
     /// </summary>
     public Func<TimeSpan>? FlushTime { get; init; }
 
+    /// <summary>Replaces <see cref="FlushTime"/> for reads of old entries.</summary>
+    internal Func<TimeSpan>? ReadTime { get; init; }
+
     /// <summary>
     /// Returns the number of disk calls so far. Used only with <see cref="Context"/>, to detect an actor that blocks on
     /// the disk.
