@@ -3,7 +3,7 @@ namespace Graft.Network;
 /// <summary>Lengthens a client's attempts, which would otherwise all time out while commits are slow.</summary>
 internal static class AttemptTimeouts
 {
-    // Beyond this, a longer attempt would mainly delay the failover from a node that has gone silent.
+    // Beyond this, a longer attempt would mainly delay the failover from an unresponsive node.
     private static readonly TimeSpan DoublesBelow = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the timeout for the attempt that follows a failed one.</summary>

@@ -4,6 +4,7 @@ namespace Graft.Consensus;
 // (transfer).
 public sealed partial class RaftCore
 {
+    private readonly LateVotes _lateVotes = new();
     private TimeSpan _electionTimeout;
     private ulong _campaigns;
     private CampaignReport? _lastCampaign;
@@ -157,9 +158,9 @@ public sealed partial class RaftCore
         }
 
         // A stalled disk would hold back our vote requests, and every timeout would add to the backlog.
-        bool isDiskStalled = _now - _persist.WaitingSince >= _options.ElectionTimeout;
+        bool isDiskStalled = _now - _persist.WaitingSince >= _options.ElectionTimeout || IsVoteDelayed;
         DropRefused();
-        if (MayCampaign && !isDiskStalled && !IsYielding && !SkipsCampaign())
+        if (MayCampaign && !isDiskStalled && !IsYielding && !YieldsToSlowVoter && !SkipsCampaign())
         {
             BecomePreCandidate();
             return;
@@ -174,12 +175,12 @@ public sealed partial class RaftCore
     }
 
     // Whether votes still count. A new campaign would only repeat the fsyncs that this one is waiting for, so this one
-    // is lengthened. A split vote does need a new term, and so is given only the time that our own disk suggests.
+    // is lengthened. A split vote does need a new term, and so gets only the time that votes are known to take.
     private bool IsOpen(CandidateState candidate) =>
         _now < candidate.TimesOutAt
         || (
             _now < candidate.AskedAt + _options.CampaignTimeMax
-            && (!candidate.HasRival || _now < candidate.TimesOutAt + OwnDiskAllowance)
+            && (!candidate.HasRival || _now < candidate.TimesOutAt + OwnDiskAllowance + LateVoteAllowance)
             && MayLengthenCampaign()
         );
 
@@ -199,6 +200,14 @@ public sealed partial class RaftCore
 
     private TimeSpan OwnDiskAllowance => _options.AllowanceFor(_persist.Latency);
 
+    private TimeSpan LateVoteAllowance => _options.AllowanceFor(_lateVotes.Delay);
+
+    // Without a lengthened campaign we can never count a slow voter's vote, but that voter can count ours.
+    private bool YieldsToSlowVoter =>
+        LateVoteAllowance > TimeSpan.Zero
+        && _now < _lateVotes.ArrivedAt + (_options.ElectionTimeout * 2) + LateVoteAllowance
+        && !MayLengthenCampaign();
+
     // The vote requests have only now been sent, so the campaign's time starts here.
     private void CountOwnVote(CandidateState candidate)
     {
@@ -206,6 +215,7 @@ public sealed partial class RaftCore
         {
             _electionAt = _now + _electionTimeout;
             (candidate.AskedAt, candidate.TimesOutAt) = (_now, _electionAt);
+            _lateVotes.RecordRequest(candidate.Campaign, _now);
         }
 
         candidate.Tally.Record(_self, granted: true);
@@ -334,7 +344,7 @@ public sealed partial class RaftCore
             : !IsVoteFree(m.From) ? MessageReason.VoteGiven
             : WhyNotVote(m);
         bool granted = reason == MessageReason.None;
-        if (granted)
+        if (granted && _votedFor != m.From)
         {
             if (_candidate is not null)
             {
@@ -344,7 +354,7 @@ public sealed partial class RaftCore
 
             SetVote(m.From);
 
-            // Only a granted vote postpones our own election. If a rejection also reset the timer, a node with a stale
+            // Only a new vote postpones our own election. If a rejection also reset the timer, a node with a stale
             // log could stop every electable node from campaigning.
             ResetElectionTimer();
         }
@@ -413,6 +423,7 @@ public sealed partial class RaftCore
         // before participating again.
         if (_candidate is not { IsPreVote: false } candidate || m.Sequence != candidate.Campaign || !IsOpen(candidate))
         {
+            _lateVotes.RecordReply(m, _now);
             return StepOutcome.Stale;
         }
 
@@ -468,6 +479,7 @@ public sealed partial class RaftCore
         if (leader is { } winner)
         {
             ConcludeHandover(winner);
+            _lateVotes.Clear();
         }
 
         // A term has one leader, so entries verified against that leader stay verified for the whole term. The leader
@@ -487,6 +499,7 @@ public sealed partial class RaftCore
     {
         LeaveRole();
         ConcludeHandover(_self);
+        _lateVotes.Clear();
         var leader = new LeaderState(_options, _log.Last.Index, _now);
         _leader = leader;
         _electionAt = Instant.Never;

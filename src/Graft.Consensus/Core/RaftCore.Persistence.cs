@@ -127,6 +127,12 @@ public sealed partial class RaftCore
 
         if (_leader is { } leader)
         {
+            // A disk that finishes its work this quickly isn't limited by its bandwidth.
+            if (_persist.Outstanding == 0 && _persist.Latency.Ticks < _options.ElectionTimeout.Ticks / 50)
+            {
+                leader.ClearDiskWork();
+            }
+
             if (_durable > before && leader.Self is { } self && self.TryAcknowledge(_durable, _now))
             {
                 AdvanceCommit(leader);

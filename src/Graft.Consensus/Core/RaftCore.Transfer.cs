@@ -83,8 +83,14 @@ public sealed partial class RaftCore
     /// </summary>
     internal TimeSpan TransferTimeout(NodeId? target)
     {
-        Progress? progress = (target ?? Successor) is { } node ? _leader?.Tracker.Find(node) : null;
-        long latency = Math.Max(_persist.Latency.Ticks, progress?.Pace.SteadyLatency.Ticks ?? 0);
+        if ((target ?? Successor) is not { } node || _leader?.Tracker.Find(node)?.Pace is not { } pace)
+        {
+            return _options.ElectionTimeout;
+        }
+
+        // One slow write on one disk must not let a failed transfer block writes for long.
+        long shared = Math.Min(_persist.Latency.Ticks, pace.LatencyAt(_now).Ticks);
+        long latency = Math.Max(shared, pace.SteadyLatency.Ticks);
         return _options.ElectionTimeout + _options.AllowanceFor(new TimeSpan(latency), writes: 2);
     }
 
@@ -204,7 +210,10 @@ public sealed partial class RaftCore
     {
         TimeSpan waited = _now - _persist.WaitingSince;
         bool isFaster = _now >= leader.DiskBusyUntil && progress.Pace.LatencyAt(_now) <= waited / FasterDiskFactor;
-        return progress.Match > _durable && (isFaster || waited >= _options.CampaignTimeMax);
+
+        // A successor that needs our slow vote can count it only in a lengthened campaign.
+        bool canWin = _commit > _durable || MayLengthenCampaign();
+        return progress.Match > _durable && ((isFaster && canWin) || waited >= _options.CampaignTimeMax);
     }
 
     /// <summary>

@@ -401,6 +401,7 @@ public sealed partial class RaftCore
             case MessageKind.RequestVoteReply when m.Term < _term:
                 // A voter that rejects because of leader stickiness replies with its own, lower term. The sequence
                 // number identifies the campaign.
+                _lateVotes.RecordReply(m, _now);
                 return m.IsGranted ? StepOutcome.Stale : HandleRequestVoteReply(m);
         }
 

@@ -98,6 +98,8 @@ internal sealed class LeaderState
     /// <summary>The time until which the recent proposals could keep a healthy disk of modest bandwidth busy.</summary>
     internal Instant DiskBusyUntil { get; private set; } = Instant.DistantPast;
 
+    internal void ClearDiskWork() => DiskBusyUntil = Instant.DistantPast;
+
     internal void AddDiskWork(long bytes, Instant now, TimeSpan limit) =>
         DiskBusyUntil = Instant.Earlier(
             Instant.Later(DiskBusyUntil, now) + TimeSpan.FromSeconds(bytes / ModestBytesPerSecond),

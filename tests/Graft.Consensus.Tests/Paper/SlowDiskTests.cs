@@ -75,6 +75,44 @@ public sealed class SlowDiskTests
     }
 
     [Fact]
+    public void After_a_late_vote_the_next_contested_campaign_is_longer()
+    {
+        SingleCore node = Asking(Patient());
+        Contest();
+        Assert.Equal(Role.PreCandidate, node.Core.Role);
+
+        node.Receive(Grant(node.All(MessageKind.PreVote, Two)[^1]));
+        node.Forget();
+        node.Persist();
+        Contest();
+
+        Assert.Equal(Role.Leader, node.Core.Role);
+
+        void Contest()
+        {
+            Message request = node.The(MessageKind.RequestVote, Three);
+            node.Receive(Refuse(node.The(MessageKind.RequestVote, Two), MessageReason.VoteGiven, request.Term.Value));
+            node.Pass(Fsync);
+            node.Receive(Grant(request));
+        }
+    }
+
+    [Fact]
+    public void A_candidate_that_may_not_lengthen_lets_the_slow_voter_campaign()
+    {
+        SingleCore node = Asking(Patient(static _ => false));
+        node.Pass(Fsync);
+
+        node.Receive(Grant(node.The(MessageKind.RequestVote, Two)));
+        node.Forget();
+        node.Pass((Fsync * 2) + (T * 1.5));
+        Assert.Empty(node.All(MessageKind.PreVote));
+        node.Pass(T * 2);
+
+        Assert.NotEmpty(node.All(MessageKind.PreVote));
+    }
+
+    [Fact]
     public void A_slow_voter_neither_starts_nor_supports_a_campaign_against_its_own_vote()
     {
         SingleCore node = Follower(options: Patient());

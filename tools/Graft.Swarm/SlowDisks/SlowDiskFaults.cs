@@ -101,7 +101,7 @@ internal sealed class SlowDiskFaults(SlowCluster cluster, SlowWorkload workload)
         cluster.Record("hangs", node.Name);
         node.Speed.HangReads(duration);
 
-        // A node can't tell an application's hanging read from a long command, which is no reason for a handover.
+        // To a node, an application's hanging read looks like a long command, which doesn't cause a handover.
         if (node == cluster.Leader || Random.Chance(500))
         {
             node.Speed.HangWrites(duration);

@@ -17,7 +17,7 @@ internal sealed class SlowWorkload(SlowCluster cluster)
         await cluster.ExpectAsync(() => isDone, seconds, $"{circumstance}, a write commits");
     }
 
-    /// <summary>Starts a client that writes until it is told to stop.</summary>
+    /// <summary>Starts a client that writes until a condition holds.</summary>
     internal void StartClient(Func<bool> shouldStop, Action? onCommitted = null) =>
         cluster.Loop.Root.Start(async () =>
         {
