@@ -150,9 +150,7 @@ internal sealed class Arguments
             {
                 case "--layer":
                     layer = value;
-                    problem = value is not null
-                        ? null
-                        : $"--layer requires a value: {LayerNames}.";
+                    problem = value is not null ? null : $"--layer requires a value: {LayerNames}.";
                     arguments.IsLog = value == "log";
                     arguments.IsNode = value == "node";
                     arguments.IsSqlite = value == "sqlite";
@@ -263,7 +261,18 @@ internal sealed class Arguments
 
         if (IsKillTable)
         {
-            return layer is null or "core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "slow" or "rollout"
+            return
+                layer
+                    is null
+                        or "core"
+                        or "log"
+                        or "node"
+                        or "sqlite"
+                        or "program"
+                        or "files"
+                        or "disk"
+                        or "slow"
+                        or "rollout"
                 ? null
                 : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk, slow or rollout, "
                     + $"but was '{layer}'.";
@@ -278,8 +287,18 @@ internal sealed class Arguments
         return layer switch
         {
             null => $"--layer is required. Choose {LayerNames}.",
-            not ("core" or "log" or "node" or "sqlite" or "program" or "files" or "disk" or "slow" or "rollout" or "input") =>
-                $"--layer must be {LayerNames}, but was '{layer}'.",
+            not (
+                "core"
+                or "log"
+                or "node"
+                or "sqlite"
+                or "program"
+                or "files"
+                or "disk"
+                or "slow"
+                or "rollout"
+                or "input"
+            ) => $"--layer must be {LayerNames}, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking
                 ? "Specify a number of seeds, such as --seeds 100, or a duration, such as --minutes 10."
                 : null,

@@ -271,7 +271,8 @@ public sealed class GraftGrpcClient : IDisposable
         try
         {
             V1.OpenSessionResponse opened = await CallWithRetryAsync(
-                (node, call) => node.Group.OpenSessionAsync(request, call.WithDeadline(retry.DeadlineOfAttempt(timeout))),
+                (node, call) =>
+                    node.Group.OpenSessionAsync(request, call.WithDeadline(retry.DeadlineOfAttempt(timeout))),
                 default,
                 retry,
                 CancellationToken.None

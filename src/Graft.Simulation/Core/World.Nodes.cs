@@ -118,7 +118,10 @@ public sealed partial class World
             node.Seen.PausedAt = now;
             if (node.Transfer.IsOpen)
             {
-                node.Transfer.EndsBy = Instant.Later(node.Transfer.EndsBy, now + (_options.ElectionTimeout * 2) + _options.CampaignTimeMax);
+                node.Transfer.EndsBy = Instant.Later(
+                    node.Transfer.EndsBy,
+                    now + (_options.ElectionTimeout * 2) + _options.CampaignTimeMax
+                );
             }
         }
     }

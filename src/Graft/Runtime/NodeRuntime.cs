@@ -269,7 +269,10 @@ internal sealed partial class NodeRuntime : INodeFailure
         (Func<TimeSpan>, TimeProvider)? pace = _seams is { Context: not null, FlushTime: { } time }
             ? (time, _seams.Time)
             : null;
-        var lane = new BackgroundIoQueue(Scheduler, this, "graft-disk") { Latency = _seams.ReadTime is { } read ? (read, _seams.Time) : pace };
+        var lane = new BackgroundIoQueue(Scheduler, this, "graft-disk")
+        {
+            Latency = _seams.ReadTime is { } read ? (read, _seams.Time) : pace,
+        };
         Func<DiskCapacity>? measure = _seams.MeasureDisk ?? (_seams.Disk is FileDisk real ? real.Measure : null);
         var governor = new DiskGovernor(_log, measure, deadlines, lane, ScheduleAllGroups)
         {

@@ -57,7 +57,8 @@ internal sealed class LostVoteScenario(SlowCluster cluster)
         TimeSpan deadline = cluster.Loop.Elapsed + TimeSpan.FromSeconds(30);
         while (
             voter.Running is null
-            || await SlowCluster.CallAsync(voter, static group => group.StatusAsync()) is not { Raft.IsRepairing: false }
+            || await SlowCluster.CallAsync(voter, static group => group.StatusAsync())
+                is not { Raft.IsRepairing: false }
         )
         {
             cluster.Loop.Require(cluster.Loop.Elapsed < deadline, "three of five voters repair a fourth within 30 s");

@@ -127,7 +127,10 @@ internal sealed class SlowDiskFaults(SlowCluster cluster, SlowWorkload workload)
         int common = DrawLatency();
         foreach (SlowNode node in cluster.Nodes)
         {
-            int latency = isUniform ? common : Random.Chance(400) ? 0 : DrawLatency();
+            int latency =
+                isUniform ? common
+                : Random.Chance(400) ? 0
+                : DrawLatency();
             node.Speed.Latency = TimeSpan.FromMilliseconds(latency);
         }
 

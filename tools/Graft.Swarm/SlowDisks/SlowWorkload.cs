@@ -41,8 +41,7 @@ internal sealed class SlowWorkload(SlowCluster cluster)
         });
 
     /// <summary>Gives the leader 320 KiB to write within a fraction of a second, and waits for the commit.</summary>
-    internal Task WriteBulkAsync(SlowNode leader) =>
-        SlowCluster.CallAsync(leader, async group =>
+    internal Task WriteBulkAsync(SlowNode leader) => SlowCluster.CallAsync(leader, async group =>
         {
             var options = new WriteOptions { Timeout = TimeSpan.FromMinutes(1) };
             List<Task> writes = [];
