@@ -147,7 +147,7 @@ internal sealed class LeadershipDeferral(
         }
         else if (MustHandOver(now))
         {
-            core.TransferLeadership(target: null, electionTimeout, isLeaving: true, now);
+            core.TransferLeadership(target: null, core.TransferTimeout(target: null), isLeaving: true, now);
             (_retryAt, NextDeadline) = (now + (electionTimeout * HaltedPause), now + (electionTimeout * Pause));
         }
         else if (CannotExecute && HasSuccessorToExecute(now))
@@ -195,7 +195,7 @@ internal sealed class LeadershipDeferral(
         )
         {
             // Ignore a refusal, which means that no other node can take over now.
-            core.TransferLeadership(target, electionTimeout, isLeaving: true, now);
+            core.TransferLeadership(target, core.TransferTimeout(target), isLeaving: true, now);
             _deferredAt = now;
         }
     }
@@ -213,7 +213,8 @@ internal sealed class LeadershipDeferral(
             .ThenBy(id => unchecked(id.Value - core.Id.Value));
         foreach (NodeId voter in voters)
         {
-            if (core.TransferLeadership(voter, electionTimeout, isLeaving: true, now) == TransferRefusal.None)
+            TimeSpan transferTimeout = core.TransferTimeout(voter);
+            if (core.TransferLeadership(voter, transferTimeout, isLeaving: true, now) == TransferRefusal.None)
             {
                 return;
             }
