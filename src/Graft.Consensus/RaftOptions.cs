@@ -154,6 +154,9 @@ public sealed class RaftOptions
     /// </summary>
     internal Func<int>? VotersMin { get; init; }
 
+    /// <summary>Returns whether this node, if it is a joining member, must not be promoted yet.</summary>
+    internal Func<bool>? DeclinesPromotion { get; init; }
+
     internal TimeSpan SnapshotStall => SnapshotStallTimeout ?? ElectionTimeout * 10;
 
     internal TimeSpan DiskStall => DiskStallTimeout ?? ElectionTimeout * 2;

@@ -110,6 +110,8 @@ internal static partial class Planted
     internal const bool ReadyAfterDefaultGroup = Id == nameof(ReadyAfterDefaultGroup); // node.md, R13
     internal const bool ReadinessLatches = Id == nameof(ReadinessLatches); // node.md, R13
     internal const bool PredecessorRemovedEarly = Id == nameof(PredecessorRemovedEarly); // node.md, R12
+    internal const bool PromotedBeforeReady = Id == nameof(PromotedBeforeReady); // node.md, R13
+    internal const bool ReadyBesideUnlistedVoter = Id == nameof(ReadyBesideUnlistedVoter); // node.md, R13
 
     // Members.
     internal const bool RemovalForgotten = Id == nameof(RemovalForgotten); // E11

@@ -258,6 +258,10 @@ public sealed class MembersTests
                 () => world.Nodes.Values.Count(static node => node.Group().IsLeader) == 1,
                 "one node leads"
             );
+            await world.World.UntilAsync(
+                () => world.Nodes["d"].StartupPending is null && world.Nodes["e"].StartupPending is null,
+                "the new nodes vote"
+            );
             await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Remove(second));
 
             // Both nodes that it knows have been removed and follow no leader.

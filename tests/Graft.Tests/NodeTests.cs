@@ -69,9 +69,9 @@ public sealed class NodeTests
         MemoryCluster.Play(async world =>
         {
             await world.StartThreeAsync();
-            await world.StopAsync("c");
             await world.StartAsync("d", "a", "b");
             GraftNode last = await world.StartAsync("e", "a", "b");
+            await world.StopAsync("c");
 
             TransferResult result = await world
                 .Leader.Group()

@@ -94,6 +94,7 @@ public sealed class RemovalTests
             NodeId[] first = [.. world.Nodes.Values.Select(static node => node.Id)];
             await world.StopAsync("a");
             GraftNode successor = await world.StartAsync("d", "b", "c");
+            await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Promote(successor.Id));
             await world
                 .Leader.Group()
                 .Roster.ChangeNowAsync(

@@ -492,7 +492,7 @@ public sealed class RolloutTests
             Assert.Equal("1:x", await MemoryCluster.WriteAsync(first, "x"));
         });
 
-    private static async Task<GraftNode[]> StartPeersAsync(
+    internal static async Task<GraftNode[]> StartPeersAsync(
         MemoryCluster world,
         MemberKind third = MemberKind.Voter,
         bool hasNames = false
@@ -509,13 +509,13 @@ public sealed class RolloutTests
         return nodes;
     }
 
-    private static async Task WipeAsync(MemoryCluster world, string name)
+    internal static async Task WipeAsync(MemoryCluster world, string name)
     {
         await world.StopAsync(name);
         world.Disks[name] = new MemoryDisk();
     }
 
-    private static async Task UntilReadyAsync(MemoryCluster world)
+    internal static async Task UntilReadyAsync(MemoryCluster world)
     {
         foreach (GraftNode node in world.Nodes.Values)
         {
@@ -527,7 +527,7 @@ public sealed class RolloutTests
         }
     }
 
-    private static void AssertMembers(MemoryCluster world, GraftNode node, int voters) =>
+    internal static void AssertMembers(MemoryCluster world, GraftNode node, int voters) =>
         Assert.All([node.Group().Members, node.Group(Second).Members], members =>
         {
             Assert.Equal(

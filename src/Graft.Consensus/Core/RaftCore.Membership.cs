@@ -201,6 +201,7 @@ public sealed partial class RaftCore
         {
             if (
                 member.Role == MemberRole.Joining
+                && !IsMemberHalted(member.Id)
                 && (IsCaughtUp(leader.Tracker.Find(member.Id)) || Planted.PromotedUnseen)
                 && _memberships.Latest.TryChange(change.Promote(member.Id), out Membership promoted)
                     == MembershipRefusal.None

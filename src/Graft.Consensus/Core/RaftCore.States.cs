@@ -20,8 +20,13 @@ public sealed partial class RaftCore
     internal bool HasRunningSuccessor => _leader is { } leader && BestRunningSuccessor(leader) is not null;
 
     // Replies reuse the Transfer flag to mean "halted". Released versions close the connection on an unknown flag, but
-    // ignore Transfer in a reply.
-    private MessageFlags HaltedFlag => IsHalted ? MessageFlags.Transfer : MessageFlags.None;
+    // ignore Transfer in a reply. A joining member also sets the flag to decline its promotion.
+    private MessageFlags HaltedFlag => IsHalted || DeclinesPromotion ? MessageFlags.Transfer : MessageFlags.None;
+
+    // A new member acknowledges entries before it receives the configuration that adds it.
+    private bool DeclinesPromotion =>
+        _memberships.Latest.Find(_self) is null or { Role: MemberRole.Joining }
+        && _options.DeclinesPromotion?.Invoke() == true;
 
     // The value reported to the leader: the first committed entry that is not yet applied, or zero.
     private LogIndex Unapplied => _applied < _commit ? _applied.Next : LogIndex.Zero;
@@ -46,6 +51,13 @@ public sealed partial class RaftCore
         }
 
         IsHalted = isHalted;
+        ReportState(now);
+    }
+
+    /// <summary>Notifies the leader that this follower has halted or resumed, or accepts its promotion.</summary>
+    internal void ReportState(Instant now)
+    {
+        Observe(now);
         if (!_isStopped && _follower is { Leader: { } leader } follower)
         {
             // Don't wait for the next heartbeat, because a quiesced group has none.
@@ -59,6 +71,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Whether this node is the leader and the member last reported a halted state machine.</summary>
+    /// <remarks>Also true for a joining member that declines its promotion.</remarks>
     internal bool IsMemberHalted(NodeId member) => _leader?.Tracker.Find(member) is { StateLag.IsHalted: true };
 
     // Notifies the leader that this follower is awake. Repeated until the leader responds, because until then a
@@ -112,9 +125,11 @@ public sealed partial class RaftCore
     // Nodes of earlier versions don't report apply progress, and are assumed to have applied everything.
     private void RecordApplied(Progress progress, in Message reply)
     {
-        // A halted member's lag is not tracked, because the lag won't shrink over time.
+        // A halted member's lag is not tracked, because the lag won't shrink over time. A joining member may only
+        // be declining its promotion.
         progress.StateLag.IsHalted = reply.IsTransfer;
-        LogIndex applied = reply.Commit == LogIndex.Zero || reply.IsTransfer ? NoLimit : reply.Commit.Previous;
+        bool isHalted = reply.IsTransfer && _memberships.Latest.Find(reply.From) is not { Role: MemberRole.Joining };
+        LogIndex applied = reply.Commit == LogIndex.Zero || isHalted ? NoLimit : reply.Commit.Previous;
         progress.StateLag.Update(applied, LogIndex.Min(_commit, progress.Match), _now, _options.ElectionTimeout);
     }
 

@@ -45,14 +45,14 @@ internal sealed class SystemApplier
     /// <summary>Reads the system state from the start of a snapshot's content.</summary>
     internal void Restore(RestoreRequest restore)
     {
-        NodeId[] pending =
+        NodeId[] records =
         [
             .. State
-                .Addresses.Addresses.Where(static row => PendingEdit.TryParse(row.Value) is not null)
+                .Addresses.Addresses.Where(static row => row.Value == PeerRow.Text || PendingEdit.TryParse(row.Value) is not null)
                 .Select(static row => row.Key),
         ];
         State.Restore(restore.Content);
-        foreach (NodeId erased in pending.Except(State.Addresses.Addresses.Keys))
+        foreach (NodeId erased in records.Except(State.Addresses.Addresses.Keys))
         {
             ReportAddress(restore.Last.Index, erased, "");
         }

@@ -302,6 +302,12 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupMembers.PendingEdits"/>
     internal PendingEdit[] PendingEdits => _members.PendingEdits;
 
+    /// <inheritdoc cref="GroupMembers.PeerNodes"/>
+    internal NodeId[] PeerNodes => _members.PeerNodes;
+
+    /// <inheritdoc cref="RaftCore.ReportState"/>
+    internal void ReportState() => _inbox.Post(_core.ReportState);
+
     /// <inheritdoc cref="GroupMembers.DescribeAsync"/>
     internal Task<GroupInfo> DescribeAsync() => _members.DescribeAsync();
 

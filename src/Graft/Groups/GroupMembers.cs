@@ -24,6 +24,7 @@ internal sealed class GroupMembers(
     private readonly SortedDictionary<NodeId, string> _addresses = [];
     private string _ownAddress = "";
     private PendingEdit[] _pendingEdits = [];
+    private NodeId[] _peerNodes = [];
 
     // Addresses of the remaining members, received with this node's removal. A node that was offline meanwhile may know
     // no other members.
@@ -46,6 +47,9 @@ internal sealed class GroupMembers(
 
     /// <summary>The edits that the locally applied log records as pending. Thread-safe.</summary>
     internal PendingEdit[] PendingEdits => Volatile.Read(ref _pendingEdits);
+
+    /// <summary>The nodes for which the locally applied log has a <see cref="PeerRow"/>. Thread-safe.</summary>
+    internal NodeId[] PeerNodes => Volatile.Read(ref _peerNodes);
 
     /// <summary>
     /// The error for callers if this node was removed, so that they don't wait for a leader; otherwise null.
@@ -178,6 +182,14 @@ internal sealed class GroupMembers(
     /// <summary>Records a node's address from the log. An empty string removes the address.</summary>
     internal void OnAddress(NodeId node, string address)
     {
+        NodeId peer = PeerRow.NodeOf(node);
+        if (address == PeerRow.Text || _peerNodes.Contains(peer))
+        {
+            NodeId[] rest = Array.FindAll(_peerNodes, each => each != peer);
+            Volatile.Write(ref _peerNodes, address == PeerRow.Text ? [.. rest, peer] : rest);
+            return;
+        }
+
         PendingEdit[] others = Array.FindAll(_pendingEdits, edit => edit.Key != node);
         PendingEdit[] recorded = PendingEdit.TryParse(address) is { } pending && pending.Key == node ? [pending] : [];
         if (recorded.Length > 0 || others.Length < _pendingEdits.Length)

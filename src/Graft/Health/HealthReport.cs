@@ -15,6 +15,7 @@ internal sealed class HealthReport
         GroupRules.Rules,
         MemberRules.Rules,
         FormationRules.Rules,
+        ScalingRules.Rules,
         StateRules.Rules,
         VersionRules.Rules,
         ConfigurationRules.Rules,

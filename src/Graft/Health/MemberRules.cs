@@ -149,6 +149,11 @@ internal static class MemberRules
             isLagging |= group.IsLagging(member.Id);
         }
 
+        if (!isLagging && ScalingRules.SilentVoter.Text(member.Vitals) is not null)
+        {
+            return null;
+        }
+
         if (!isLagging && member.Member.Role == MemberRole.Learner && lag < CaughtUp)
         {
             return Behind.Ok(

@@ -1,4 +1,3 @@
-using Graft.Consensus;
 using Graft.Storage;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -30,14 +29,11 @@ internal sealed partial class GraftService(
     // service that waits for the node during startup would block the host forever.
     private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan CreationPause = TimeSpan.FromSeconds(2);
-
     private readonly CancellationTokenSource _stop = new();
     private GraftNode? _node;
     private Task _starting = Task.CompletedTask;
     private Exception? _startError;
     private bool _hasLifecycle;
-    private Task _creating = Task.CompletedTask;
     private Task _watch = Task.CompletedTask;
     private Task _watchRemoved = Task.CompletedTask;
 
@@ -89,7 +85,6 @@ internal sealed partial class GraftService(
         }
 
         _node = null;
-        await _creating;
         await node.DisposeAsync();
         await _watch;
         if (_watchRemoved.IsCompleted)
@@ -113,6 +108,7 @@ internal sealed partial class GraftService(
             NodeOptions nodeOptions = options.Value.ToNodeOptions();
             hosted.Timeout = nodeOptions.DefaultTimeout;
             nodeOptions.Logger ??= logger;
+            nodeOptions.HostedGroups = [.. machines.Groups];
             GraftNode node = await GraftNode.StartAsync(
                 nodeOptions,
                 group => machines.New(group, nodeOptions.Groups),
@@ -131,7 +127,6 @@ internal sealed partial class GraftService(
             }
 
             hosted.Node = node;
-            _creating = CreateGroupsAsync(node);
             _watch = WatchAsync(node);
             _watchRemoved = WatchRemovedAsync(node);
         }
@@ -198,55 +193,6 @@ internal sealed partial class GraftService(
         if (_startError is { } error)
         {
             hosted.Refuse(error);
-        }
-    }
-
-    // Groups are created through the default group, which may have no leader yet.
-    private async Task CreateGroupsAsync(GraftNode node)
-    {
-        try
-        {
-            foreach (GroupId group in machines.Groups)
-            {
-                await CreateGroupAsync(node, group);
-            }
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            // The next start retries.
-        }
-#pragma warning disable CA1031 // Runs application code, and is not awaited until shutdown.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            Log.Failed(logger, node.Id, failure.Message, failure);
-            EndHost();
-        }
-    }
-
-    private async Task CreateGroupAsync(GraftNode node, GroupId group)
-    {
-        for (bool isLogged = false; ; isLogged = true)
-        {
-            try
-            {
-                await node.CreateGroupAsync(group, default, _stop.Token);
-                return;
-            }
-            catch (RejectedException deleted) when (deleted.Reason == RejectReason.NoSuchGroup)
-            {
-                Log.NoGroup(logger, group, deleted.Message);
-                return;
-            }
-            catch (GraftException failure)
-            {
-                if (!isLogged)
-                {
-                    Log.GroupLate(logger, group, failure.Message);
-                }
-            }
-
-            await Task.Delay(CreationPause, TimeProvider.System, _stop.Token);
         }
     }
 
@@ -364,20 +310,5 @@ internal sealed partial class GraftService(
             string address,
             string directory
         );
-
-        [LoggerMessage(
-            1011,
-            LogLevel.Warning,
-            "The cluster has not yet created {Group}, for which this application has a state machine. "
-                + "Retrying. {Reason}"
-        )]
-        internal static partial void GroupLate(ILogger logger, Consensus.GroupId group, string reason);
-
-        [LoggerMessage(
-            1012,
-            LogLevel.Error,
-            "The cluster cannot create {Group}, for which this application has a state machine. {Reason}"
-        )]
-        internal static partial void NoGroup(ILogger logger, Consensus.GroupId group, string reason);
     }
 }

@@ -101,6 +101,12 @@ internal sealed class GroupReconciliation(
             )
         )
         {
+            // A node that was deleted before it became ready never arrives.
+            if (voter.Member.Role == MemberRole.Joining && voter.SilentFor >= MembershipSteps.LostAfter)
+            {
+                continue;
+            }
+
             if (
                 lacking.Any(edit => edit.Node == voter.Node && edit.Verb is not null)
                 || (

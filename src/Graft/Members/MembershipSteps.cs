@@ -6,6 +6,9 @@ namespace Graft;
 /// <summary>Computes the changes that make a group repeat edits of the default group. Does no I/O.</summary>
 internal static class MembershipSteps
 {
+    /// <summary>How long a member must be silent before it no longer counts as restarting.</summary>
+    internal static readonly TimeSpan LostAfter = TimeSpan.FromMinutes(1);
+
     /// <summary>Whether a group lacks an edit. Only an addition concerns a group that the node isn't in.</summary>
     internal static bool IsNeeded(PendingEdit edit, Membership group) =>
         edit.IsAddition

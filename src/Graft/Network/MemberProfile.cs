@@ -6,8 +6,9 @@ namespace Graft;
 /// <summary>The response to <see cref="CallMethod.Profile"/>: what a member can do in one group.</summary>
 /// <remarks>
 /// <code>
-/// priority u32 · supported version u32 · flags u8 (bit 0: contender) · transfer target u64 · pause u64, in 100 ns
+/// priority u32 · supported version u32 · flags u8 · transfer target u64 · pause u64, in 100 ns
 /// </code>
+/// The flags are <see cref="IsContender"/> (1), <see cref="AwaitsReadiness"/> (2) and <see cref="IsOutOfService"/> (4).
 /// Readers ignore other flags and trailing bytes.
 /// </remarks>
 /// <param name="Priority">The member's <see cref="NodeOptions.LeaderPriority"/>.</param>
@@ -24,6 +25,12 @@ internal sealed record MemberProfile(
 )
 {
     private const int Size = 25;
+
+    /// <summary>Whether, as leader, the member lets a joining node decline its promotion. False up to 0.4.0.</summary>
+    internal bool AwaitsReadiness { get; private init; } = true;
+
+    /// <summary>Whether the group works on no node, so that no node can join it.</summary>
+    internal bool IsOutOfService { get; init; }
 
     /// <summary>Queries a member.</summary>
     /// <returns>The profile, if any, and whether the member runs a release that doesn't support the query.</returns>
@@ -64,13 +71,18 @@ internal sealed record MemberProfile(
     internal static MemberProfile? TryRead(ReadOnlySpan<byte> body)
     {
         var reader = new WireReader(body);
+        (int priority, int version, byte flags) = ((int)reader.ReadUInt32(), (int)reader.ReadUInt32(), reader.ReadByte());
         var profile = new MemberProfile(
-            (int)reader.ReadUInt32(),
-            (int)reader.ReadUInt32(),
-            (reader.ReadByte() & 1) != 0,
+            priority,
+            version,
+            (flags & 1) != 0,
             new NodeId(reader.ReadUInt64()),
             new TimeSpan((long)Math.Min(reader.ReadUInt64(), (ulong)TimeSpan.TicksPerDay))
-        );
+        )
+        {
+            AwaitsReadiness = (flags & 2) != 0,
+IsOutOfService = (flags & 4) != 0,
+        };
         return reader.HasFailed ? null : profile;
     }
 
@@ -80,7 +92,7 @@ internal sealed record MemberProfile(
         var writer = new WireWriter(body);
         writer.Write((uint)Priority);
         writer.Write((uint)SupportedVersion);
-        writer.Write(IsContender ? (byte)1 : (byte)0);
+        writer.Write((byte)((IsContender ? 1 : 0) | (AwaitsReadiness ? 2 : 0) | (IsOutOfService ? 4 : 0)));
         writer.Write(TransferTarget.Value);
         writer.Write((ulong)Pause.Ticks);
         return body;

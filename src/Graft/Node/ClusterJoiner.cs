@@ -12,6 +12,7 @@ internal sealed class ClusterJoiner(
     GroupRequests requests,
     GroupJoins joins,
     RemovalSearch removals,
+    NodeMaintenance maintenance,
     NodeOptions options
 )
 {
@@ -71,8 +72,10 @@ internal sealed class ClusterJoiner(
             if (isJoining)
             {
                 await joins.JoinAsync(missing.Where(group => group == own), cancellation);
-                await joins.JoinAsync(missing.Where(group => group != own), cancellation);
-                missing = [];
+                GroupActor[] others = await SelectRequiredAsync(own, [.. missing.Except([own])], cancellation);
+                await joins.JoinAsync(others, cancellation);
+                await joins.FinishAsync([own, .. others], cancellation);
+                missing = [.. missing.Except([own, .. others])];
             }
         }
 
@@ -95,6 +98,27 @@ internal sealed class ClusterJoiner(
         }
 
         return missing;
+    }
+
+    // The start can't wait for a group that works on no node, or for a newly declared group, which peers create only
+    // once enough of them are running.
+    private async Task<GroupActor[]> SelectRequiredAsync(
+        GroupActor own,
+        GroupActor[] configured,
+        CancellationToken cancellation
+    )
+    {
+        if (options.Peers.Count > 0 && configured.Length > 0)
+        {
+            IReadOnlyCollection<GroupId> existing =
+                await maintenance.QueryGroupsAsync(own, cancellation) ?? runtime.ListKnownGroups();
+            configured = Array.FindAll(configured, group => existing.Contains(group.Id));
+        }
+
+        bool[] areOut = await ContextTasks.WhenAllAsync(
+            configured.Select(group => maintenance.Startup.Groups.IsOutOfServiceAsync(group.Id, cancellation))
+        );
+        return [.. configured.Where((_, i) => !areOut[i])];
     }
 
     // This node may be missing from the membership: the configuration that removes the node may have reached the local

@@ -13,7 +13,8 @@ public sealed partial class GraftNode
     /// <summary>
     /// Starts a node that uses the real disk, clock and network. Completes once the node is listening and, if
     /// configured to, has joined the cluster, which with <see cref="NodeOptions.Peers"/> includes waiting for the other
-    /// nodes. Restoring the state may still be in progress at that point.
+    /// nodes. Restoring the state may still be in progress at that point. A new node may not be a voter yet if it has
+    /// halted, if a voter is down, or if it is still copying a group that isn't in <see cref="NodeOptions.Groups"/>.
     /// </summary>
     /// <remarks>
     /// If the start fails, all components that were already started are stopped. The data directory may have been

@@ -83,19 +83,16 @@ public sealed partial class GraftNode : IAsyncDisposable
             Supplement = vitals =>
                 files.AddAsync(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
         };
-        _groupRequests = new GroupRequests(runtime, Group, options.DefaultTimeout);
-        var replaced = new Predecessors(runtime, seams.Disk, options, _addresses);
+        var steps = StartupSteps.Of(runtime, network, options, _addresses, Handle, AskPeersAsync, isNewNode, stopping);
+        _groupRequests = new(runtime, Group, options.DefaultTimeout, steps.Readiness.Declared.CheckHostsAsync);
         var joins = new GroupJoins(runtime, network, _addresses, options, _transport, Handle, stopping)
         {
-            Predecessors = replaced,
+            Predecessors = steps.Predecessors,
+            Promotion = steps.Readiness.Promotion,
         };
-        Endpoint endpoint = network.Endpoint;
-        var gate = new FormationGate(seams.Disk);
-        var marker = new NewPeerMarker(seams.Disk);
         _removals = new NodeRemovals(runtime, seams.Disk);
         (_router, _managesGroups) = (seams.Router, seams.ManagesGroups);
         var search = new RemovalSearch(runtime, network, _addresses, joins, options.HasSeeds, stopping);
-        _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, options);
         _maintenance = new NodeMaintenance(
             runtime,
             network,
@@ -110,11 +107,10 @@ public sealed partial class GraftNode : IAsyncDisposable
             stopping
         )
         {
-            Startup = new(runtime, endpoint, options, _addresses, gate, replaced, marker, Handle, isNewNode, stopping)
-            {
-                Listed = new ListedNodes(seams.Disk, options),
-            },
+            Startup = steps,
+            Unlisted = new UnlistedMembers(runtime, Members, options.PeerList, AskPeersAsync, stopping),
         };
+        _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, _maintenance, options);
         _leaving = new Leaving(runtime, _leaderRequests, Members, options.DependentGroup);
         var members = new MemberWatch(
             timeout => AskMembersAsync(DefaultGroup, timeout, CancellationToken.None),
@@ -284,7 +280,7 @@ public sealed partial class GraftNode : IAsyncDisposable
     /// <exception cref="ArgumentException">This application has no state machine for the group.</exception>
     /// <exception cref="RejectedException">
     /// The group was not created: a group with this ID was deleted (<see cref="RejectReason.NoSuchGroup"/>), no leader
-    /// accepted the request in time, or the membership kept changing.
+    /// accepted the request in time, the membership kept changing, or too few voters host a declared group yet.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
     /// The group may or may not have been created. Retrying is safe.
@@ -552,7 +548,6 @@ public sealed partial class GraftNode : IAsyncDisposable
             ExceptionDispatchInfo.Throw(outdated);
         }
 
-        await _maintenance.Startup.CheckVotersAsync();
         _isUp = true;
         _maintenance.Begin(missing);
 

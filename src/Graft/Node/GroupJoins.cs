@@ -49,18 +49,43 @@ internal sealed class GroupJoins
 
     internal required Predecessors Predecessors { private get; init; }
 
+    internal required Promotion Promotion { private get; init; }
+
     private NodeId Self => _runtime.Identity.Node;
 
     /// <summary>
     /// Joins groups at startup. The start fails if any of them cannot be joined, unless that group was deleted.
     /// </summary>
     /// <exception cref="IOException">A group cannot be joined, or the node was stopped meanwhile.</exception>
-    internal async Task JoinAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation)
+    internal Task JoinAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation) =>
+        RunAsync(groups.Chunk(ConcurrentJoinsMax), (group, token) => JoinAsync(group, Pause, token), cancellation);
+
+    /// <summary>Joins the remaining groups, and waits for the node's promotion in the given ones.</summary>
+    /// <exception cref="IOException">The wait timed out, or the node was stopped meanwhile.</exception>
+    internal Task FinishAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation) =>
+        RunAsync(
+            groups.Chunk(1),
+            (group, token) => NewJoining(Pause).FinishAsync(group, _handle(group).Roster, () => AdvanceAsync(group), token),
+            cancellation
+        );
+
+    private async Task<bool> AdvanceAsync(GroupActor group)
     {
-        foreach (GroupActor[] batch in groups.Chunk(ConcurrentJoinsMax))
+        JoinCreated();
+        await Promotion.AdvanceAsync();
+        return Promotion.MayCompleteStart(group);
+    }
+
+    private async Task RunAsync(
+        IEnumerable<GroupActor[]> batches,
+        Func<GroupActor, CancellationToken, Task> join,
+        CancellationToken cancellation
+    )
+    {
+        foreach (GroupActor[] batch in batches)
         {
             using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping);
-            Task[] joining = [.. batch.Select(group => JoinOrCancelAsync(group, abort))];
+            Task[] joining = [.. batch.Select(group => JoinOrCancelAsync(group, join, abort))];
             try
             {
                 await ContextTasks.WhenAllAsync(joining);
@@ -130,11 +155,11 @@ internal sealed class GroupJoins
         NewJoining(NodeMaintenance.Interval).DescribeAsync(group, learned, cancellation);
 
     // A failed join fails the start, so cancel the others rather than let them continue for a node that won't exist.
-    private async Task JoinOrCancelAsync(GroupActor group, CancellationTokenSource abort)
+    private async Task JoinOrCancelAsync(GroupActor group, Func<GroupActor, CancellationToken, Task> join, CancellationTokenSource abort)
     {
         try
         {
-            await JoinAsync(group, Pause, abort.Token);
+            await join(group, abort.Token);
         }
         catch (IOException deleted) when (_runtime.IsDeleted(group.Id))
         {

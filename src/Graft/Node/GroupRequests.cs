@@ -7,9 +7,14 @@ namespace Graft;
 /// <param name="runtime">This node's groups.</param>
 /// <param name="groupOf">Returns a group on this node, starting the group if necessary.</param>
 /// <param name="defaultTimeout">The timeout for calls that don't specify one.</param>
-internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout)
+/// <param name="checkHosts">Returns why a group must not be created with the given members yet, or null.</param>
+internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout, Func<GroupId, Membership, CancellationToken, Task<string?>> checkHosts)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan HostsPause = TimeSpan.FromMilliseconds(250);
+
+    internal static string DescribeDeleted(GroupId id) =>
+        $"{id} was deleted, and group IDs cannot be reused. Create the group with a different ID.";
 
     /// <summary>Implements <see cref="GraftNode.CreateGroupAsync"/>.</summary>
     internal async Task<GraftGroup> CreateAsync(GroupId id, TimeSpan timeout, CancellationToken cancellation)
@@ -19,8 +24,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         {
             throw new RejectedException(
                 RejectReason.NoSuchGroup,
-                $"{id} was deleted, and group IDs cannot be reused. Create the group with a different ID."
-            );
+DescribeDeleted(id)            );
         }
 
         GraftGroup group = groupOf(id);
@@ -36,6 +40,17 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         while (true)
         {
             MembersView members = await first.Roster.ListAsync(LeftUntil(deadline), cancellation);
+            if (await checkHosts(id, members.Membership, cancellation) is { } reason)
+            {
+                if (LeftUntil(deadline) <= HostsPause * 2)
+                {
+                    throw new RejectedException(RejectReason.NoQuorum, $"{id} can't be created yet. {reason}");
+                }
+
+                await Task.Delay(HostsPause, runtime.Clock.Time, cancellation);
+                continue;
+            }
+
             if (
                 !members.IsChanging
                 && await TryCreateAsync(id, members.Membership, LeftUntil(deadline), cancellation) is { } created
@@ -101,33 +116,6 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         while (await TryCreateAsync(id, first.View.Membership, timeout, cancellation) is null)
         {
             await Task.Delay(Pause, runtime.Clock.Time, cancellation);
-        }
-    }
-
-    /// <summary>
-    /// Creates a configured group when the bootstrapping node starts again, retrying until the group exists or turns
-    /// out to have been deleted.
-    /// </summary>
-    internal async Task CreateLateAsync(GroupActor group, CancellationToken stopping)
-    {
-        while (true)
-        {
-            try
-            {
-                await CreateAsync(group.Id, default, stopping);
-                return;
-            }
-            catch (RejectedException deleted) when (deleted.Reason == RejectReason.NoSuchGroup)
-            {
-                runtime.Events?.NotJoined(group.Id, deleted.Message);
-                return;
-            }
-            catch (GraftException failure)
-            {
-                runtime.Events?.NotJoined(group.Id, failure.Message);
-            }
-
-            await Task.Delay(NodeMaintenance.Interval, runtime.Clock.Time, stopping);
         }
     }
 

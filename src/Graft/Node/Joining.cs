@@ -15,16 +15,15 @@ internal sealed partial class Joining(
     NodeClock clock
 )
 {
+    // A small group is joined within a few round trips, so the first checks of the local state follow quickly.
+    private const int QuickChecks = 10;
+
+    private static readonly TimeSpan QuickPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SeedRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<NodeId, NodeAddress> _known = [];
-    private bool _hasReported;
     private string _refusal = "";
-
-    // The role that the cluster had already given this node, which may differ from the requested role: the node may
-    // have been promoted or demoted before losing the log.
-    private MemberRole? _priorRole;
 
     // Whether the leader rejected the membership change in the last attempt.
     private bool _isRejected;
@@ -110,7 +109,7 @@ internal sealed partial class Joining(
     internal Action<GroupId>? Deleted { get; init; }
 
     /// <summary>
-    /// Announces this node's address, adds the node to the group, and waits until the node has the requested role.
+    /// Announces this node's address, adds the node to the group, and waits until the node has received the log.
     /// </summary>
     /// <param name="group">The local group, which is still empty.</param>
     /// <param name="roster">The group's membership client.</param>
@@ -131,44 +130,70 @@ internal sealed partial class Joining(
     {
         Instant deadline = clock.Now + options.JoinTimeout;
         string progress = "No node has responded yet.";
-        bool isAdded = false;
-        while (!HasTargetRole(group))
+        for (bool isAdded = false; !isAdded && !IsMember(group.View); )
         {
-            cancellation.ThrowIfCancellationRequested();
-            if (group.IsStopped || group.WhyRemoved is not null)
-            {
-                throw new IOException(
-                    $"{self} cannot join {group.Id}. "
-                        + (group.WhyRemoved is { } removed ? removed.Message : "The group has stopped on this node.")
-                );
-            }
-
-            if (clock.Now >= deadline)
-            {
-                string message =
-                    $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}";
-                throw _isRejected ? new JoinRejectedException(message) : new IOException(message);
-            }
-
-            if (!isAdded)
-            {
-                KnowMembersOf(group.View);
-                (isAdded, progress) = await TryAddAsync(group, address, learned, cancellation);
-            }
-
-            if (isAdded && group.View.Leader is not null)
-            {
-                progress = await FollowAsync(roster, deadline, cancellation);
-            }
-
-            await Task.Delay(Pause, clock.Time, cancellation);
+            ThrowIfOver(group, deadline, progress, cancellation);
+            KnowMembersOf(group.View);
+            (isAdded, progress) = await TryAddAsync(group, address, learned, cancellation);
+            await Task.Delay(isAdded ? TimeSpan.Zero : Pause, clock.Time, cancellation);
         }
 
-        if (options.JoinProgress is not null && !_hasReported)
+        await WaitAsync(group, roster, () => Task.FromResult(IsMember(group.View)), deadline, cancellation);
+    }
+
+    /// <summary>Reports the progress of a node that is a member of the group, until a condition holds.</summary>
+    /// <exception cref="IOException">The join timed out or can no longer succeed.</exception>
+    internal async Task FinishAsync(
+        GroupActor group,
+        Roster roster,
+        Func<Task<bool>> isDone,
+        CancellationToken cancellation
+    )
+    {
+        await WaitAsync(group, roster, isDone, clock.Now + options.JoinTimeout, cancellation);
+        if (options.JoinProgress is not null)
         {
-            // The join finished before any progress was reported. Report once, because progress displays wait for the
-            // final step.
-            await FollowAsync(roster, deadline, cancellation);
+            // Progress displays wait for the final step.
+            await FollowAsync(roster, isDone, clock.Now, cancellation);
+        }
+    }
+
+    private async Task WaitAsync(
+        GroupActor group,
+        Roster roster,
+        Func<Task<bool>> isDone,
+        Instant deadline,
+        CancellationToken cancellation
+    )
+    {
+        string progress = "The node is a member and is catching up.";
+        for (int checks = 0; !await isDone(); checks++)
+        {
+            ThrowIfOver(group, deadline, progress, cancellation);
+            await Task.Delay(checks <= QuickChecks ? QuickPause : Pause, clock.Time, cancellation);
+            if (checks >= QuickChecks && group.View.Leader is not null)
+            {
+                progress = await FollowAsync(roster, isDone, deadline, cancellation);
+            }
+        }
+    }
+
+    private void ThrowIfOver(GroupActor group, Instant deadline, string progress, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        if (group.IsStopped || group.WhyRemoved is not null)
+        {
+            throw new IOException(
+                $"{self} cannot join {group.Id}. "
+                    + (group.WhyRemoved is { } removed ? removed.Message : "The group has stopped on this node.")
+            );
+        }
+
+        if (clock.Now >= deadline)
+        {
+            string message =
+                $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}";
+            throw _isRejected ? new JoinRejectedException(message) : new IOException(message);
         }
     }
 
@@ -197,7 +222,7 @@ internal sealed partial class Joining(
 
     // Returns the progress message to use if the join times out. A slow node keeps waiting, because catching up may
     // still succeed.
-    private async Task<string> FollowAsync(Roster roster, Instant deadline, CancellationToken cancellation)
+    private async Task<string> FollowAsync(Roster roster, Func<Task<bool>> isDone, Instant deadline, CancellationToken cancellation)
     {
         string progress = "The node is a member and is catching up.";
         try
@@ -205,9 +230,8 @@ internal sealed partial class Joining(
             await foreach (CatchUpProgress step in roster.FollowAsync(self, cancellation))
             {
                 options.JoinProgress?.Report(step);
-                _hasReported = true;
                 progress = step.ToString();
-                if (clock.Now >= deadline)
+                if (clock.Now >= deadline || await isDone())
                 {
                     break;
                 }
@@ -221,17 +245,8 @@ internal sealed partial class Joining(
         return progress;
     }
 
-    private bool HasTargetRole(GroupActor group)
-    {
-        Membership members = group.View.Membership;
-        return members.Find(self) is { } me
-            && !members.IsJoint
-            && (
-                me.Role == _priorRole
-                || me.Role == MemberRole.Voter
-                || (me.Role == MemberRole.Learner && options.JoinAs == MemberKind.Learner)
-            );
-    }
+    private bool IsMember(GroupView view) =>
+        view.Membership.Find(self) is { } own && (own.IsVoter || view.Commit >= view.MembershipIndex);
 
     private async Task<(bool IsAdded, string Progress)> TryAddAsync(
         GroupActor local,
@@ -248,11 +263,8 @@ internal sealed partial class Joining(
             return (false, progress);
         }
 
-        if (info.Membership.Find(self) is { } me)
+        if (info.Membership.Contains(self))
         {
-            bool isFinal = !info.IsChanging && !Predecessors.IsReplacing;
-            _priorRole = isFinal && me.Role is MemberRole.Learner or MemberRole.Voter ? me.Role : null;
-
             // An uncommitted configuration may be replaced by one without this node, which must then ask again.
             return (
                 !info.IsChanging || Planted.JoinedUncommitted,
@@ -328,15 +340,26 @@ internal sealed partial class Joining(
             return (null, $"{leader}, the leader of {group}, doesn't respond or has not applied the membership yet.");
         }
 
+        (MemberProfile? profile, bool isOlderRelease) = await MemberProfile.QueryAsync(endpoint, leader, group, CallTimeout, cancellation);
+        if (profile is null && !isOlderRelease)
+        {
+            return (null, $"{leader}, the leader of {group}, doesn't respond.");
+        }
+
+        // A leader of release 0.4.0 or earlier promotes a joining member that isn't ready. It must still promote the
+        // first voters of a large new cluster, which get their votes together (FormationGate).
+        bool promotesEarly =
+            (info.Membership.IncomingVoters.Length > 1 || ListedNodes.CountOf(options) <= 3)
+            && profile is not { AwaitsReadiness: true };
         try
         {
             Predecessors.Detect(group, info, listed);
             MembershipChange? change = (options.JoinAs, Predecessors.AreIn(info.Membership)) switch
             {
-                (MemberKind.Voter, false) => MembershipChange.None.Add(self),
+                (MemberKind.Voter, false) when !promotesEarly || !Predecessors.TryJoinAsLearner() => MembershipChange.None.Add(self),
                 (MemberKind.Witness, false) => MembershipChange.None.AddWitness(self),
                 (MemberKind.Witness, true) => await endpoint.TryListAsync(leader, group, cancellation) is { } view
-                    ? Predecessors.NextChange(group, view)
+                    ? Predecessors.NextChange(group, view, isFit: false, mayAddVote: false)
                     : null,
                 _ => MembershipChange.None.AddLearner(self),
             };

@@ -35,6 +35,8 @@ internal sealed class NodeMaintenance(
 
     internal required StartupSteps Startup { get; init; }
 
+    internal required UnlistedMembers Unlisted { private get; init; }
+
     /// <summary>
     /// Starts determining which groups a corrupt log may have contained, and whether the restored groups still exist.
     /// Also starts the <see cref="Startup"/> steps, on which a join may depend.
@@ -42,6 +44,7 @@ internal sealed class NodeMaintenance(
     /// <param name="unconfirmed">The result of <see cref="NodeRuntime.HoldRestoredGroups"/>.</param>
     internal void SettleGroups(GroupActor[] unconfirmed)
     {
+        Startup.Readiness.Declared.Host();
         _settling = runtime.RunUntilStopAsync(() => runtime.SettleGroupsAsync(QueryGroupsAsync, stopping));
         _confirming = runtime.RunUntilStopAsync(() => runtime.ConfirmGroupsAsync(unconfirmed, stopping));
         _starting = runtime.RunUntilStopAsync(() => Startup.RunAsync(QueryGroupsAsync));
@@ -58,20 +61,21 @@ internal sealed class NodeMaintenance(
         await _confirming;
         await _starting;
         await _watching;
+        await joins.Arrived;
     }
 
     // A node that has already joined continues with the groups that an earlier start didn't get to. A group that can't
     // be joined now blocks nothing else.
     private async Task WatchAsync(GroupActor[] missing)
     {
-        // Among peers, no node is designated to create groups. Creating one is idempotent, and a node that isn't a
-        // witness joins existing groups automatically.
-        bool creates = options.Found || (options.Peers.Count > 0 && options.JoinAs != MemberKind.Witness);
+        // A node that isn't a witness joins existing groups automatically.
+        DeclaredGroups declared = Startup.Readiness.Declared;
+        Task creating = runtime.RunUntilStopAsync(() =>
+            declared.RunAsync(id => requests.CreateAsync(id, default, stopping), stopping)
+        );
         Task joining = ContextTasks.WhenAllAsync(
-            missing.Select(group =>
-                runtime.RunUntilStopAsync(() =>
-                    creates ? requests.CreateLateAsync(group, stopping) : joins.JoinLateAsync(group)
-                )
+            (declared.CreatesConfigured && options.JoinAs != MemberKind.Witness ? [] : missing).Select(group =>
+                runtime.RunUntilStopAsync(() => joins.JoinLateAsync(group))
             )
         );
         Task claiming = runtime.RunUntilStopAsync(() => priorities.RunAsync(stopping));
@@ -79,8 +83,9 @@ internal sealed class NodeMaintenance(
         await claiming;
         await _versions.Round;
         await membership.Round;
+        await Unlisted.Round;
+        await creating;
         await joining;
-        await joins.Arrived;
     }
 
     private async Task MaintainAsync()
@@ -103,13 +108,15 @@ internal sealed class NodeMaintenance(
             removals.ForgetOutdated();
             joins.JoinCreated();
             membership.Poll();
+            Unlisted.Poll();
             await search.PollAsync();
+            await Startup.Readiness.Origin.RecordAsync(isRetry: true, stopping);
         }
     }
 
-    // Used by a witness, whose state doesn't list the groups. Members that run an older version don't support this
-    // query.
-    private async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(GroupActor first, CancellationToken cancellation)
+    /// <summary>Asks the other members for the groups, which a witness's or a new node's state doesn't list.</summary>
+    /// <returns>Null if no member responds. Members that run an older version don't support this query.</returns>
+    internal async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(GroupActor first, CancellationToken cancellation)
     {
         bool hasKnownAddress = false;
         foreach (Member member in first.View.Membership.Members.ToArray())

@@ -122,6 +122,12 @@ public sealed class NodeOptions
     /// <summary>The number of nodes that <see cref="Peers"/> stands for.</summary>
     internal int ExpectedPeers => BootstrapExpect > 0 ? BootstrapExpect : Peers.Count;
 
+    /// <summary>What the node reports about <see cref="Peers"/>, or null if that option isn't set.</summary>
+    internal PeerList? PeerList => Peers.Count > 0 ? new(ExpectedPeers, BootstrapExpect > 0 ? [] : [.. Peers]) : null;
+
+    /// <summary>The groups that were added with <c>AddGraftGroup</c>, or null if the node has no host.</summary>
+    internal GroupId[]? HostedGroups { get; set; }
+
     /// <summary>The number of nodes in a server's peer list, including this one.</summary>
     internal int ListedServers { get; set; }
 
@@ -132,7 +138,8 @@ public sealed class NodeOptions
     internal bool HasDatabaseBackup { get; set; }
 
     /// <summary>
-    /// Gets or sets the role in which the node joins. A voter catches up on all data before starting to vote.
+    /// Gets or sets the role in which the node joins. A voter starts to vote once it has caught up in every group, and
+    /// all other voters respond.
     /// </summary>
     public MemberKind JoinAs { get; set; } = MemberKind.Voter;
 

@@ -22,21 +22,19 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
     private const int SilenceMin = 2;
     private const int OverlapMin = 10;
 
-    // How long a member that may only be restarting at another address has to return.
-    private static readonly TimeSpan MoveTimeout = TimeSpan.FromMinutes(1);
-
     private readonly Lock _gate = new();
     private readonly Instant _startedAt = runtime.Clock.Now;
 
-    // Null unless a replacement is in progress. Empty if all suspected members have turned out to be alive.
+    // Null unless a replacement is in progress. Empty if the node only has to request its promotion.
     private volatile NodeId[]? _nodes = disk.FileExists(File) ? Read(disk) : null;
     private bool _isOver;
     private bool _hasReportedWait;
+    private volatile bool _replacesVoter;
 
     internal bool IsReplacing => _nodes is not null;
 
     /// <summary>Whether the replacement has a predecessor that hasn't turned out to be alive.</summary>
-    internal bool HasAny => _nodes is { Length: > 0 };
+    private bool HasAny => _nodes is { Length: > 0 };
 
     private NodeId Self => runtime.Identity.Node;
 
@@ -52,7 +50,7 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         IEnumerable<(NodeId Node, string Reason)> found =
             group == GraftNode.DefaultGroup
                 ? search.InDefaultGroup()
-                : search.InOtherGroup(cluster, isReplacing: IsReplacing && cluster.Contains(Self));
+                : search.InOtherGroup(cluster, isReplacing: HasAny && cluster.Contains(Self));
         foreach ((NodeId node, string reason) in found)
         {
             if (node != Self && Update(node, isPredecessor: true))
@@ -66,6 +64,26 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         }
     }
 
+    /// <summary>Records that this node joins a group as a learner, and must request its promotion itself.</summary>
+    /// <returns>False if the node's startup is over.</returns>
+    /// <exception cref="DiskException">The record could not be stored.</exception>
+    internal bool TryJoinAsLearner()
+    {
+        lock (_gate)
+        {
+            if (!_isOver && !IsReplacing)
+            {
+                disk.ReplaceRootFile(File, []);
+                _nodes = [];
+            }
+
+            return !_isOver;
+        }
+    }
+
+    /// <summary>Whether this node has taken a voter's place, so that its vote isn't an additional one.</summary>
+    internal bool HasReplacedVoterIn(Membership cluster) => HasAny && (_replacesVoter || cluster.IsVoter(Self));
+
     /// <summary>Whether a predecessor is one of the given members.</summary>
     internal bool AreIn(Membership members) => Array.Exists(_nodes ?? [], members.Contains);
 
@@ -75,8 +93,10 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
     /// <summary>Returns the next change to a group, or null if the node must wait.</summary>
     /// <param name="group">The group.</param>
     /// <param name="view">The members, as the leader sees them.</param>
+    /// <param name="isFit">Whether the node may take over a lost member's vote.</param>
+    /// <param name="mayAddVote">Whether the node may become an additional voter.</param>
     /// <exception cref="DiskException">The IDs could not be stored.</exception>
-    internal MembershipChange? NextChange(GroupId group, MembersView view)
+    internal MembershipChange? NextChange(GroupId group, MembersView view, bool isFit, bool mayAddVote)
     {
         foreach (MemberView member in ListIn(view).Where(member => IsAlive(view, member)))
         {
@@ -97,6 +117,12 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
             return null;
         }
 
+        bool takesVote = Array.Exists(lost, static each => each.Member.IsVoter);
+        if (takesVote && group == GraftNode.DefaultGroup)
+        {
+            _replacesVoter = true;
+        }
+
         // A witness can't wait beside its predecessor, because witnesses must remain a minority.
         if (view.Find(Self) is not { } own)
         {
@@ -104,13 +130,15 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         }
 
         // One change transfers the vote, so that the number of voters never differs.
-        bool takesVote = AwaitsPromotion(view.Membership) || Array.Exists(lost, static each => each.Member.IsVoter);
-        if (takesVote && !own.Member.IsVoter && !(Planted.PredecessorRemovedEarly && lost.Length > 0))
+        bool canVote = isFit && own.Phase == CatchUpPhase.CaughtUp;
+        if (takesVote && !own.Member.IsVoter && !Planted.PredecessorRemovedEarly)
         {
-            return own.Phase == CatchUpPhase.CaughtUp ? removal.Promote(Self) : null;
+            return canVote ? removal.Promote(Self) : null;
         }
 
-        return lost.Length > 0 ? removal : null;
+        return lost.Length > 0 ? removal
+            : canVote && mayAddVote && AwaitsPromotion(view.Membership) ? MembershipChange.None.Promote(Self)
+            : null;
     }
 
     /// <summary>Ends the replacement. Call once no group needs a change.</summary>
@@ -128,8 +156,8 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         }
     }
 
-    // The node joined as a learner only because of a predecessor, which may have been removed or found alive since.
-    private bool AwaitsPromotion(Membership members) =>
+    /// <summary>Whether the node is a learner only because of a predecessor, or a leader's older release.</summary>
+    internal bool AwaitsPromotion(Membership members) =>
         IsReplacing && options.JoinAs == MemberKind.Voter && members.Find(Self) is { Role: MemberRole.Learner };
 
     private MemberView[] ListIn(MembersView view) => [.. (_nodes ?? []).Select(view.Find).OfType<MemberView>()];
@@ -152,8 +180,8 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
                 : running < ListedNodes.CountOf(options);
         bool isElsewhere = NodeAddress.TryParse(member.Address, out NodeAddress at, out _) && at != addresses.Own;
         bool mayBeMoving =
-            member.SilentFor < MoveTimeout
-            && (isElsewhere || (isOtherNode && runtime.Clock.Now - _startedAt < MoveTimeout));
+            member.SilentFor < MembershipSteps.LostAfter
+            && (isElsewhere || (isOtherNode && runtime.Clock.Now - _startedAt < MembershipSteps.LostAfter));
         if (mayBeMoving && !Interlocked.Exchange(ref _hasReportedWait, true))
         {
             runtime.Events?.Noted(

@@ -12,12 +12,11 @@ internal sealed class StartupSteps(
     NodeRuntime runtime,
     Endpoint endpoint,
     NodeOptions options,
-    NodeAddresses addresses,
     FormationGate formation,
     Predecessors predecessors,
     NewPeerMarker newPeer,
+    StartupGroups groups,
     Func<GroupActor, GraftGroup> handle,
-    bool isNewNode,
     CancellationToken stopping
 )
 {
@@ -28,19 +27,58 @@ internal sealed class StartupSteps(
     // The default group's latest configuration, and the time by which its members should have started their groups.
     private (LogIndex Index, Instant At) _settled = (LogIndex.Zero, Instant.Never);
 
-    internal StartupReadiness Readiness { get; } =
-        new(runtime, options, addresses, formation, predecessors, newPeer, isNewNode);
+    internal required StartupReadiness Readiness { get; init; }
 
     internal FormationGate Formation => formation;
 
-    internal required ListedNodes Listed { private get; init; }
+    internal Predecessors Predecessors => predecessors;
 
-    /// <summary>Adds the facts about a new cluster to a health report.</summary>
-    internal NodeVitals Describe(NodeVitals vitals) =>
-        FormationRules.Listed.Set(
-            formation.IsForming ? FormationRules.VotersMin.Set(vitals, formation.VotersMin) : vitals,
-            Listed.Awaited
+    internal StartupGroups Groups => groups;
+
+    private ListedNodes Listed { get; } = new(runtime.Disk, options);
+
+    /// <summary>Creates a node's steps and the parts of its readiness. Call before the groups start.</summary>
+    internal static StartupSteps Of(
+        NodeRuntime runtime,
+        NodeNetwork network,
+        NodeOptions options,
+        NodeAddresses addresses,
+        Func<GroupActor, GraftGroup> handle,
+        Func<TimeSpan, Task<MemberReport[]>> askPeers,
+        bool isNewNode,
+        CancellationToken stopping
+    )
+    {
+        Endpoint endpoint = network.Endpoint;
+        var formation = new FormationGate(runtime.Disk);
+        var predecessors = new Predecessors(runtime, runtime.Disk, options, addresses);
+        var newPeer = new NewPeerMarker(runtime.Disk);
+        var groups = new StartupGroups(runtime, endpoint, options, predecessors, newPeer.Exists);
+        var origin = new PeerOrigin(runtime, options);
+        var promotion = new Promotion(runtime, options, groups, predecessors, origin, newPeer.Exists, group =>
+            TryListAsync(group, handle(group).Roster, stopping)
         );
+        runtime.Callbacks.DeclinesPromotion = promotion.Declines;
+        return new StartupSteps(runtime, endpoint, options, formation, predecessors, newPeer, groups, handle, stopping)
+        {
+            Readiness = new(runtime, options, addresses, formation, predecessors, groups, isNewNode)
+            {
+                Promotion = promotion,
+                Origin = origin,
+                Declared = new DeclaredGroups(runtime, endpoint, options),
+                ScaleDown = new ScaleDownGate(runtime, endpoint, options.PeerList, askPeers),
+            },
+        };
+    }
+
+    /// <summary>Adds the facts about a new cluster or a starting node to a health report.</summary>
+    internal NodeVitals Describe(NodeVitals vitals)
+    {
+        vitals = formation.IsForming ? FormationRules.VotersMin.Set(vitals, formation.VotersMin) : vitals;
+        vitals = FormationRules.Listed.Set(vitals, Listed.Awaited);
+        vitals = ScalingRules.SilentVoter.Set(vitals, Readiness.Promotion.SilentVoter?.ToString());
+        return Readiness.ScaleDown.Describe(Readiness.Declared.Describe(vitals), Readiness.Pending is null);
+    }
 
     /// <param name="queryGroups">Asks other members for the list of groups. Returns null if none responds.</param>
     internal async Task RunAsync(Func<GroupActor, CancellationToken, Task<IReadOnlyCollection<GroupId>?>> queryGroups)
@@ -50,13 +88,13 @@ internal sealed class StartupSteps(
             try
             {
                 RecordLearners(first.View.Membership);
-                if (formation.IsForming && (Readiness.ListGroups().All(HasFormed) || await RestLackHostsAsync(first)))
+                if (formation.IsForming && (groups.List().All(HasFormed) || await RestLackHostsAsync(first)))
                 {
                     formation.Open();
                 }
 
                 Listed.Update(first.View.Membership);
-                if (Readiness.Pending is null)
+                if (Readiness.Pending is null && !IsReplacementUnfinished())
                 {
                     predecessors.End();
                     newPeer.Delete();
@@ -66,14 +104,21 @@ internal sealed class StartupSteps(
                     }
                 }
 
-                if (Readiness.NeedsGroupList && IsVoter(first) && await queryGroups(first, stopping) is { } groups)
+                await Readiness.Origin.RecordAsync(isRetry: false, stopping);
+                if (groups.NeedsList && IsMember(first) && await queryGroups(first, stopping) is { } existing)
                 {
-                    await JoinAsWitnessAsync(first, groups);
+                    await JoinAsWitnessAsync(first, existing);
                 }
 
-                foreach (GroupId[] batch in Readiness.ListGroups().Chunk(ConcurrentGroupsMax))
+                await Readiness.Promotion.AdvanceAsync();
+                foreach (GroupId[] batch in groups.List().Chunk(ConcurrentGroupsMax))
                 {
                     await ContextTasks.WhenAllAsync(batch.Select(AdvanceAsync));
+                }
+
+                if (Readiness.IsOtherwiseReady)
+                {
+                    await Readiness.ScaleDown.CheckAsync();
                 }
             }
             catch (DiskException failure)
@@ -105,14 +150,13 @@ internal sealed class StartupSteps(
         }
     }
 
-    /// <summary>Checks the voters once, so that a node that has joined a healthy cluster is ready at once.</summary>
-    internal async Task CheckVotersAsync()
-    {
-        foreach (GroupActor[] batch in runtime.AllGroups().Where(NeedsVoterCheck).Chunk(ConcurrentGroupsMax))
-        {
-            await ContextTasks.WhenAllAsync(batch.Select(QueryLeaderAsync));
-        }
-    }
+    // Readiness doesn't wait for a group that is out of service, which may still have a predecessor when it resumes.
+    private bool IsReplacementUnfinished() =>
+        predecessors.IsReplacing
+        && groups.List().Any(id =>
+            runtime.Find(id)?.View is { Removed: null, Membership: var members }
+            && (!members.Contains(runtime.Identity.Node) || predecessors.IsPendingIn(members))
+        );
 
     private void RecordLearners(Membership members)
     {
@@ -152,7 +196,7 @@ internal sealed class StartupSteps(
         }
 
         NodeId[] voters = view.Membership.IncomingVoters.ToArray();
-        foreach (GroupId id in Readiness.ListGroups().Where(each => !HasFormed(each)).ToArray())
+        foreach (GroupId id in groups.List().Where(each => !HasFormed(each)).ToArray())
         {
             int absent = 0;
             foreach (NodeId voter in voters.Where(each => each != runtime.Identity.Node))
@@ -169,14 +213,16 @@ internal sealed class StartupSteps(
         return true;
     }
 
-    private bool IsVoter(GroupActor group) =>
-        group.View is { Leader: not null } view && view.Membership.IsVoter(runtime.Identity.Node);
+    private bool IsMember(GroupActor group) =>
+        group.View is { Leader: not null } view
+        && view.Membership.Contains(runtime.Identity.Node)
+        && view.Commit >= view.MembershipIndex;
 
-    private async Task JoinAsWitnessAsync(GroupActor first, IReadOnlyCollection<GroupId> groups)
+    private async Task JoinAsWitnessAsync(GroupActor first, IReadOnlyCollection<GroupId> existing)
     {
         List<GroupId> wanted = [];
         bool isComplete = true;
-        foreach (GroupId id in groups)
+        foreach (GroupId id in existing)
         {
             switch (await ShouldWitnessAsync(first, id))
             {
@@ -192,7 +238,7 @@ internal sealed class StartupSteps(
 
         if (isComplete)
         {
-            Readiness.RecordWitnessed([.. wanted]);
+            groups.RecordWitnessed([.. wanted]);
         }
     }
 
@@ -201,7 +247,7 @@ internal sealed class StartupSteps(
     private async Task<bool?> ShouldWitnessAsync(GroupActor first, GroupId id)
     {
         NodeId self = runtime.Identity.Node;
-        if (runtime.Find(id)?.View.Membership.Contains(self) == true)
+        if (options.Groups.Contains(id) || runtime.Find(id)?.View.Membership.Contains(self) == true)
         {
             return true;
         }
@@ -239,19 +285,33 @@ internal sealed class StartupSteps(
 
         if (runtime.FindOrCreate(id) is not { } group)
         {
-            Readiness.RecordUnhosted(id);
+            groups.RecordUnhosted(id);
             return;
         }
 
         Membership local = group.View.Membership;
+        if (local.Members.IsEmpty && await groups.IsOutOfServiceAsync(id, stopping))
+        {
+            return;
+        }
+
         bool isReplacing = local.Contains(runtime.Identity.Node) && predecessors.IsPendingIn(local);
-        bool needsView = Readiness.NeedsGoal(group) || NeedsVoterCheck(group);
+
+        // A node may wait for its promotion for days, and the other groups need no polling meanwhile.
+        bool needsView =
+            (isReplacing || Readiness.NeedsGoal(group))
+            && (Readiness.Promotion.SilentVoter is null || predecessors.AreIn(local));
+        if (!needsView || await TryListAsync(group, handle(group).Roster, stopping) is not { } view)
+        {
+            return;
+        }
+
+        Readiness.RecordLeaderView(id, view);
+        bool isFit = Readiness.Promotion.FindObstacle(group) is null;
         if (
-            (isReplacing || needsView)
-            && await QueryLeaderAsync(group) is { } view
-            && isReplacing
+            isReplacing
             && view.Membership.Contains(runtime.Identity.Node)
-            && predecessors.NextChange(id, view) is { } change
+            && predecessors.NextChange(id, view, isFit, mayAddVote: !Readiness.Promotion.Declines(id)) is { } change
         )
         {
             try
@@ -266,12 +326,7 @@ internal sealed class StartupSteps(
         }
     }
 
-    // A member may be down for days. Only the default group is polled meanwhile, so that the others stay quiescent.
-    private bool NeedsVoterCheck(GroupActor group) =>
-        (group.Id == GraftNode.DefaultGroup || !Readiness.HasSilentVoter)
-        && Readiness.DescribeVoterCheck(group) is not null;
-
-    private async Task<MembersView?> QueryLeaderAsync(GroupActor group)
+    private static async Task<MembersView?> TryListAsync(GroupActor group, Roster roster, CancellationToken cancellationToken)
     {
         if (group.View is not { Leader: not null, Removed: null })
         {
@@ -280,9 +335,7 @@ internal sealed class StartupSteps(
 
         try
         {
-            MembersView view = await handle(group).Roster.ListAsync(MemberQueries.Timeout, stopping);
-            Readiness.RecordLeaderView(group.Id, view);
-            return view;
+            return await roster.ListAsync(MemberQueries.Timeout, cancellationToken);
         }
         catch (GraftException)
         {

@@ -147,6 +147,7 @@ internal sealed partial class NodeRuntime
             EntryBytesMax = EntryBytesMax,
             SoleVoterDelayMax = TimeSpan.FromSeconds(1),
             VotersMin = setup.Settings.Formation is { } formation ? () => formation.VotersMin : null,
+            DeclinesPromotion = () => Callbacks.DeclinesPromotion?.Invoke(id) == true,
             RestAfter = setup.ElectionTimeout * 4,
         };
         RestoreRequest? restore =

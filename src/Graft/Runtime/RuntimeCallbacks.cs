@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft;
 
 /// <summary>The callbacks through which a <see cref="NodeRuntime"/> notifies the layers above it.</summary>
@@ -14,6 +16,9 @@ internal sealed class RuntimeCallbacks
 
     /// <summary>Serves <see cref="Network.CallMethod.Activity"/>; null unless the node is a server.</summary>
     internal Func<ReadOnlyMemory<byte>, byte[]>? ServeActivity { get; set; }
+
+    /// <summary>Returns whether this node must not become a voter of a group yet. Called by that group.</summary>
+    internal Func<GroupId, bool>? DeclinesPromotion { get; set; }
 
     /// <summary>Called when a group moves to a later epoch.</summary>
     internal Action? EpochAdvanced { get; set; }
