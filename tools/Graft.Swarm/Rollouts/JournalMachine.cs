@@ -5,14 +5,16 @@ internal sealed class JournalMachine : IStateMachine
 {
     private readonly List<byte> _state = [];
 
-    public ValueTask ApplyAsync(CommandBatch batch)
+    /// <summary>Awaited before the state changes. In a defective release, it fails or never completes.</summary>
+    internal Task Defect { private get; init; } = Task.CompletedTask;
+
+    public async ValueTask ApplyAsync(CommandBatch batch)
     {
+        await Defect;
         for (int i = 0; i < batch.Count; i++)
         {
             _state.AddRange(batch[i].Span);
         }
-
-        return default;
     }
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
@@ -22,6 +24,7 @@ internal sealed class JournalMachine : IStateMachine
 
     public async ValueTask RestoreAsync(Stream image)
     {
+        await Defect;
         _state.Clear();
         byte[] buffer = new byte[1024];
         while (await image.ReadAsync(buffer) is > 0 and var read)

@@ -8,8 +8,11 @@ namespace Graft.Swarm;
 /// <summary>Starts, kills and calls the nodes of one seed. A node's <c>Peers</c> are the current machines.</summary>
 internal sealed class RolloutCluster : IDisposable
 {
-    /// <summary>The group in every node's options. The groups with higher IDs are created at run time.</summary>
+    /// <summary>The group in every node's options. The following IDs are for groups created at run time.</summary>
     internal static readonly GroupId Configured = new(2);
+
+    /// <summary>The group that only the second release of the application has.</summary>
+    internal static readonly GroupId Added = new(100);
 
     private readonly WorldMeters _meters = new();
     private readonly SimulatedNetwork _network;
@@ -48,6 +51,9 @@ internal sealed class RolloutCluster : IDisposable
     /// <summary>Whether a wiped node may return at a new address.</summary>
     internal bool ChangesAddresses { get; }
 
+    /// <summary>Whether new machines get the second release.</summary>
+    internal bool IsUpgraded { get; set; }
+
     internal List<RolloutMachine> Machines { get; } = [];
 
     /// <summary>How often each event has occurred.</summary>
@@ -60,7 +66,7 @@ internal sealed class RolloutCluster : IDisposable
 
     internal RolloutMachine Add(MemberKind kind)
     {
-        Machines.Add(new RolloutMachine($"m{++_names}", kind) { Disk = new SimulatedDisk(Random.Fork()) });
+        Machines.Add(new RolloutMachine($"m{++_names}", kind) { Disk = new SimulatedDisk(Random.Fork()), IsUpgraded = IsUpgraded });
         return Machines[^1];
     }
 
@@ -156,6 +162,12 @@ internal sealed class RolloutCluster : IDisposable
             (machine.HasOnlySeeds ? options.Join : options.Peers).Add(peer.Address);
         }
 
+        bool isUpgraded = machine.IsUpgraded;
+        if (isUpgraded)
+        {
+            options.Groups.Add(Added);
+        }
+
         var seams = new NodeSeams
         {
             Disk = machine.Disk,
@@ -172,7 +184,7 @@ internal sealed class RolloutCluster : IDisposable
         machine.Node = await GraftNode.StartAsync(
             options,
             seams,
-            static _ => new JournalMachine(),
+            id => id == Added && !isUpgraded ? null : NewMachine(isDefective: id == machine.Defective),
             CancellationToken.None
         );
         Trace($"{machine.Name} is running as {machine.Node.Id}");
@@ -181,6 +193,15 @@ internal sealed class RolloutCluster : IDisposable
             Loop.Fail($"invariant violated: no node fails: {machine.Name} {failure.Message}", failure.ToString());
         }
     }
+
+    private JournalMachine NewMachine(bool isDefective) =>
+        new()
+        {
+            Defect =
+                !isDefective ? Task.CompletedTask
+                : _compacts ? new TaskCompletionSource().Task
+                : Task.FromException(new InvalidOperationException("The release is defective.")),
+        };
 
     private void OnTurnEnded(SimulatedProcess process)
     {

@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Simulation.Disks;
 using Graft.Simulation.Nodes;
@@ -19,6 +20,12 @@ internal sealed class RolloutMachine(string name, MemberKind kind)
 
     /// <summary>Whether the node is started with the other machines as <c>Join</c>, instead of <c>Peers</c>.</summary>
     internal bool HasOnlySeeds { get; set; }
+
+    /// <summary>Whether the node runs the release that declares <see cref="RolloutCluster.Added"/>.</summary>
+    internal bool IsUpgraded { get; set; }
+
+    /// <summary>The group whose state machine throws or hangs on this machine, if any.</summary>
+    internal GroupId? Defective { get; set; }
 
     internal SimulatedProcess? Process { get; set; }
 

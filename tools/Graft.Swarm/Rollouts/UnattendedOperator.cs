@@ -1,11 +1,12 @@
 using System.Text;
 using Graft.Consensus;
+using Graft.Simulation.Disks;
 
 namespace Graft.Swarm;
 
 /// <summary>
 /// A deployment tool that sees only readiness. Whenever all nodes are ready, it restarts, wipes or replaces one of
-/// them, while a client writes to every group.
+/// them, scales the cluster, or rolls out a release, while a client writes to every group.
 /// </summary>
 internal sealed class UnattendedOperator(RolloutCluster cluster)
 {
@@ -16,7 +17,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
     private readonly List<GroupId> _groups = [GraftNode.DefaultGroup, RolloutCluster.Configured];
     private readonly List<(GroupId Group, string Command)> _acknowledged = [];
 
-    // Nodes that lost their disk as learners. Their successors at other addresses leave them to the operator.
+    // Nodes that were deleted or lost their disk before they had a vote, and may remain members.
     private readonly HashSet<NodeId> _abandoned = [];
     private bool _isOver;
 
@@ -30,6 +31,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         await WaitForReadinessAsync();
         cluster.Loop.Observe(TimeSpan.FromMilliseconds(10), CheckVoters);
         await CreateGroupAsync();
+        int scalingStep = Random.Next(0, Steps - 1);
         for (int step = 0; step < Steps; step++)
         {
             await WaitForReadinessAsync();
@@ -38,6 +40,9 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
             await (
                 Random.Next(0, 5) switch
                 {
+                    0 or 1 when step == scalingStep => ScaleUpAndDownAsync(),
+                    2 or 3 when step == scalingStep => DeleteUnreadyAsync(),
+                    _ when step == scalingStep => ReleaseGroupAsync(),
                     0 when machine.Kind == MemberKind.Voter => ReplaceAsync(machine),
                     1 or 2 => RestartAsync(machine, wipes: false),
                     _ => RestartAsync(machine, wipes: true),
@@ -46,6 +51,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         }
 
         await WaitForReadinessAsync();
+        CheckNoVoterIsLost();
         _isOver = true;
         foreach (RolloutMachine machine in cluster.Machines.Where(static each => each.Kind == MemberKind.Voter))
         {
@@ -104,17 +110,12 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
     {
         cluster.Record("removals by hand", $"{lost}");
         await CrashSometimesAsync();
-        await RetryAsync("a new node becomes a voter", () =>
-            Task.FromResult(
-                successor.Node is { } node && _groups.TrueForAll(id => ListVoters(id).Contains(node.Id))
-                    ? null
-                    : successor.Name
-            )
-        );
+        await WaitForStartAsync(successor);
         await cluster.DelayAsync(Random.Next(0, 5000));
         await cluster.CallAsync(successor, async node =>
             Require(!(await node.StatusAsync()).IsReady, $"a successor isn't ready while {lost} is a voter")
         );
+        CheckHasNoVote(successor.Node!.Id);
         await RetryAsync("a lost member can be removed", async () =>
             await cluster.CallAsync(successor, node => node.ChangeMembersAsync(new(MembershipChange.None.Remove(lost))))
                 is { } error
@@ -134,8 +135,88 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         await RetryAsync("a node can leave", () =>
             cluster.CallAsync(old, static node => node.LeaveAsync(TimeSpan.FromSeconds(10)))
         );
-        cluster.Kill(old);
-        cluster.Machines.Remove(old);
+        Delete(old);
+    }
+
+    // Changes only the machines and their Peers, and never requests a membership change.
+    private async Task ScaleUpAndDownAsync()
+    {
+        RolloutMachine[] added = [.. Enumerable.Range(0, Random.Next(1, 2)).Select(_ => cluster.Add(MemberKind.Voter))];
+        cluster.Record("scale-downs", $"after adding {added.Length}");
+        Array.ForEach(added, cluster.Start);
+        await CrashSometimesAsync();
+        await WaitForReadinessAsync();
+        Array.ForEach(added, Delete);
+        foreach (RolloutMachine machine in cluster.Machines)
+        {
+            // The rollout stalls while a node has the old list, so the tool continues after a timeout.
+            await cluster.DelayAsync(Random.Next(2000, 4000));
+            cluster.Kill(machine);
+            cluster.Start(machine);
+            await WaitForStartAsync(machine);
+        }
+
+        await RetryAsync("a node serves before the deleted voters are removed", async () =>
+            (await ListUnreadyAsync()).Count < cluster.Machines.Count && ListVoters(GraftNode.DefaultGroup).Length > cluster.Size
+                ? null
+                : "none was ready"
+        );
+    }
+
+    // The new node has a defective release, or starts while a voter is down.
+    private async Task DeleteUnreadyAsync()
+    {
+        GroupId group = _groups[Random.Next(0, _groups.Count - 1)];
+        await RetryAsync("a group accepts a write", () =>
+            cluster.CallAsync(cluster.Draw(), async node => await node.Group(group).WriteAsync("."u8.ToArray()))
+        );
+        RolloutMachine[] down = Random.Chance(400) ? [cluster.Draw()] : [];
+        Array.ForEach(down, cluster.Kill);
+        RolloutMachine added = cluster.Add(down.Length > 0 && Random.Chance(300) ? MemberKind.Witness : MemberKind.Voter);
+        added.Defective = down.Length == 0 ? group : null;
+        cluster.Record("unready nodes deleted", added.Name);
+        cluster.Start(added);
+        await cluster.DelayAsync(Random.Next(0, 12_000));
+        Delete(added);
+        if (NodeRuntime.FindIdentity(added.Disk) is { } identity)
+        {
+            CheckHasNoVote(identity.Node);
+            _abandoned.Add(identity.Node);
+        }
+
+        Array.ForEach(down, cluster.Start);
+    }
+
+    // Upgrades each machine in place, on an empty disk, or by replacing it.
+    private async Task ReleaseGroupAsync()
+    {
+        cluster.Record("releases", $"adding {RolloutCluster.Added}");
+        cluster.IsUpgraded = true;
+        int method = Random.Next(0, 2);
+        foreach (RolloutMachine machine in cluster.Machines.OrderBy(_ => Random.NextUInt64()).ToArray())
+        {
+            if (method == 2 && machine.Kind == MemberKind.Voter)
+            {
+                await ReplaceAsync(machine);
+            }
+            else
+            {
+                cluster.Kill(machine);
+                machine.Disk = method == 1 ? new SimulatedDisk(Random.Fork()) : machine.Disk;
+                machine.IsUpgraded = true;
+                cluster.Start(machine);
+            }
+
+            await WaitForReadinessAsync();
+        }
+
+        _groups.Add(RolloutCluster.Added);
+    }
+
+    private void Delete(RolloutMachine machine)
+    {
+        cluster.Kill(machine);
+        cluster.Machines.Remove(machine);
     }
 
     private async Task CrashSometimesAsync()
@@ -161,18 +242,27 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         _groups.Add(id);
     }
 
-    private Task WaitForReadinessAsync() => RetryAsync("all nodes become ready", async () =>
-        {
-            string? reason = null;
-            foreach (RolloutMachine machine in cluster.Machines.TakeWhile(_ => reason is null))
-            {
-                NodeStatus? status = null;
-                reason = await cluster.CallAsync(machine, async node => status = await node.StatusAsync())
-                    ?? (status!.IsReady ? null : $"{machine.Name}: {status.StartupPending ?? status.Explain()}");
-            }
+    private Task WaitForStartAsync(RolloutMachine machine) =>
+        RetryAsync("a node starts", () => Task.FromResult(machine.Node is null ? machine.Name : null));
 
-            return reason;
-        });
+    private Task WaitForReadinessAsync() =>
+        RetryAsync("all nodes become ready", async () => (await ListUnreadyAsync()).FirstOrDefault());
+
+    private async Task<List<string>> ListUnreadyAsync()
+    {
+        List<string> reasons = [];
+        foreach (RolloutMachine machine in cluster.Machines)
+        {
+            NodeStatus? status = null;
+            string? error = await cluster.CallAsync(machine, async node => status = await node.StatusAsync());
+            if (error is not null || !status!.IsReady)
+            {
+                reasons.Add(error ?? $"{machine.Name}: {status!.StartupPending ?? status.Explain()}");
+            }
+        }
+
+        return reasons;
+    }
 
     private async Task RetryAsync(string expectation, Func<Task<string?>> attempt)
     {
@@ -215,6 +305,9 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
             .MaxBy(static view => view.MembershipIndex)
             ?.Membership.IncomingVoters.ToArray()
         ?? [];
+
+    private void CheckHasNoVote(NodeId node) =>
+        Require(!_groups.Exists(id => ListVoters(id).Contains(node)), $"a node that can't be ready gets no vote: {node}");
 
     private void CheckNoVoterIsLost()
     {
