@@ -115,6 +115,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         _server?.Node.BeginDraining();
         foreach (AppProxy proxy in _proxies)
         {
+            await proxy.FinishHandshakesAsync();
             await proxy.DisposeAsync();
         }
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Graft.Server;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Programs;
@@ -64,6 +65,12 @@ internal sealed class AppProxy : IAsyncDisposable
             throw new IOException($"Can't listen on {rule}: {failure.GetBaseException().Message}", failure);
         }
     }
+
+    /// <summary>Accepts the HTTP connections that are being established, which disposal would reset.</summary>
+    internal Task FinishHandshakesAsync() =>
+        _proxy is HttpProxy http && http.Socket.TryStopHandshakes()
+            ? Task.Delay(ListenSocket.HandshakeTime, TimeProvider.System, CancellationToken.None)
+            : Task.CompletedTask;
 
     /// <summary>
     /// Stops accepting clients. In HTTP mode, waits briefly for in-flight requests; raw TCP connections are closed

@@ -72,6 +72,8 @@ internal sealed class HttpProxy : IAsyncDisposable
 
     internal int Port => new Uri(_web.Urls.First()).Port;
 
+    internal ListenSocket Socket { get; } = new();
+
     internal Task StartAsync(CancellationToken cancellation) => _web.StartAsync(cancellation);
 
     public async ValueTask DisposeAsync()
@@ -117,6 +119,7 @@ internal sealed class HttpProxy : IAsyncDisposable
         builder.Services.RemoveAll<IHostLifetime>();
         builder.Services.AddSingleton<IHostLifetime, QuietLifetime>();
         builder.Services.AddHttpForwarder();
+        builder.WebHost.UseSockets(sockets => sockets.CreateBoundListenSocket = Socket.Bind);
         builder
             .WebHost.UseKestrelCore()
             .ConfigureKestrel(kestrel =>

@@ -52,6 +52,16 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
         }
     }
 
+    /// <summary>Whether the node is still opening its database or catching up for the first time.</summary>
+    internal bool IsStarting =>
+        _confirmedVersion < 0
+        && _group is { View: { Halted: null, Removed: null, IsWitness: false } } group
+        && (
+            State == AccountState.Opening
+            || IsAboutToBeCurrent
+            || time.GetElapsedTime(Volatile.Read(ref _leaderSeenAt)) < group.ElectionTimeout * ElectionTimeoutsWithoutLeader
+        );
+
     private bool IsAboutToBeCurrent =>
         State switch
         {

@@ -12,7 +12,7 @@ namespace Graft.Server;
 /// The file protects a node in a sibling directory that has lost its data and is started with a command that
 /// bootstraps: <c>graft start A -c A</c>. If a sibling directory belongs to a cluster with a member at A, that cluster
 /// already exists, even if no member is running. So a cluster whose nodes share a machine, as on loopback, isn't
-/// bootstrapped twice. The file has no effect on nodes on other machines.
+/// bootstrapped twice. A restarting node also reads its own file, to forward requests until it has started.
 /// </para>
 /// <code>
 /// one line with the cluster id, then one line per member with the node id and address, this node first
@@ -149,7 +149,7 @@ internal sealed record MembersFile(
 
     // The file is untrusted. Reject pipes, which have no length and would block forever, and symbolic links, which can
     // point anywhere.
-    private static MembersFile? Read(string directory)
+    internal static MembersFile? Read(string directory)
     {
         try
         {

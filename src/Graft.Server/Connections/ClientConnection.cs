@@ -86,6 +86,9 @@ internal sealed class ClientConnection(string addressKey, ConnectionContext conn
     /// </summary>
     internal void BecomeNode() => leave(this);
 
+    /// <summary>Closes the connection once its requests in progress have completed.</summary>
+    internal void RequestClose() => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+
     /// <summary>Closes the connection unless an authenticated request is in progress.</summary>
     internal bool TryClose()
     {

@@ -65,6 +65,15 @@ internal sealed class ConnectionLimiter(int max, int unsettled)
         }
     }
 
+    /// <summary>Lists the open connections, except for those of the node protocol.</summary>
+    internal ClientConnection[] List()
+    {
+        lock (_gate)
+        {
+            return [.. _byAddress.Values.SelectMany(static each => each)];
+        }
+    }
+
     /// <summary>Admits a connection, evicting another if necessary.</summary>
     internal bool TryEnter(ClientConnection client)
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Graft.Server;
@@ -45,13 +46,21 @@ internal sealed class PriorKnowledge(SharedPort port) : IConnectionListenerFacto
         var handed = new HandoffConnection(connection);
         if (_arrived.Writer.TryWrite(handed))
         {
-            await handed.Ended;
+            // The web server gives the new connection its own lifetime feature.
+            CancellationToken closing = LifetimeOf(connection)?.ConnectionClosedRequested ?? default;
+            await using (closing.Register(() => LifetimeOf(handed)?.RequestClose()))
+            {
+                await handed.Ended;
+            }
         }
         else
         {
             connection.Abort();
         }
     }
+
+    private static IConnectionLifetimeNotificationFeature? LifetimeOf(ConnectionContext connection) =>
+        connection.Features.Get<IConnectionLifetimeNotificationFeature>();
 
     private static bool IsHttp2(ReadOnlySequence<byte> bytes)
     {

@@ -25,6 +25,8 @@ internal sealed class SharedPort : INetwork, ICertificateSource
     /// <param name="time">The clock for the timeouts of a connection's first bytes.</param>
     internal SharedPort(SocketNetwork sockets, TimeProvider time) => (_sockets, _time) = (sockets, time);
 
+    internal ListenSocket Socket { get; } = new();
+
     public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation) =>
         _sockets.ConnectAsync(address, cancellation);
 

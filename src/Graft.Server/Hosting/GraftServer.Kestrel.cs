@@ -17,7 +17,7 @@ namespace Graft.Server;
 /// <content>Configures the web server on the shared port.</content>
 public sealed partial class GraftServer
 {
-    private WebApplication Build(SharedPort port, IPAddress ip)
+    private WebApplication Build(SharedPort port, ConnectionLimiter limiter, IPAddress ip)
     {
         // Use the empty builder so that neither configuration files nor environment variables can change the listen
         // address.
@@ -33,8 +33,9 @@ public sealed partial class GraftServer
 
         // Serve each request on the thread pool thread that received the bytes, which saves two thread wake-ups.
         // Blocking that thread stalls only one connection.
-        builder.WebHost.UseSockets(static sockets =>
+        builder.WebHost.UseSockets(sockets =>
         {
+            sockets.CreateBoundListenSocket = port.Socket.Bind;
             sockets.UnsafePreferInlineScheduling = true;
 
             // Costs a 4 KiB buffer per idle connection, but saves a system call per request.
@@ -42,13 +43,6 @@ public sealed partial class GraftServer
             sockets.MaxReadBufferSize = RequestLimits.ReadAheadBytes;
         });
         var http2 = new PriorKnowledge(port);
-
-        // With TLS, connections from native protocol clients and other nodes also count against the limit on extra
-        // sockets (UnsettledMax).
-        var limiter = new ConnectionLimiter(
-            OpenFiles.Share(_options.HttpConnectionsMax, part: 2),
-            unsettled: OpenFiles.Share(UnsettledMax, part: 4)
-        );
         builder
             .WebHost.UseKestrelCore()
             .UseKestrelHttpsConfiguration()
@@ -70,9 +64,12 @@ public sealed partial class GraftServer
                 : new ThrottledListener(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), limiter)
         );
 
+        MembersFile? members = _options.DataDirectory is { } directory ? MembersFile.Read(directory) : null;
+        builder.Services.AddSingleton(_ => new StartupRelay(members, _gate, port));
         WebApplication web = builder.Build();
         web.UseWhen(IsUpgrade, static upgraded => upgraded.UseWebSockets());
-        web.Run(ServeAsync);
+        StartupRelay relay = web.Services.GetRequiredService<StartupRelay>();
+        web.Run(context => ServeAsync(context, relay));
         return web;
     }
 

@@ -13,16 +13,13 @@ public sealed partial class GraftServer
     {
         Exception? failure = null;
         _timeline.Add("stopped", "the node is shutting down");
-        bool canServe = _node is { Failed.IsCompleted: false, Removed.IsCompleted: false };
         _node?.BeginDraining();
-        await _gate.LingerAsync(canServe ? _options.StopDelay : TimeSpan.Zero, _time);
-        Task empty = _gate.CloseAsync();
+        await AttemptAsync(() => _drain.RunAsync(_api?.Services, _time));
         await _ended.CancelAsync();
         await AttemptAsync(() => _reauthorizing);
         await AttemptAsync(() => _savingMembers);
         await AttemptAsync(() => _agreeing);
         await AttemptAsync(() => _inviting);
-        await AttemptAsync(() => empty.WaitAsync(_options.DrainTimeout, _time, CancellationToken.None));
         await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
         await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));
@@ -33,7 +30,7 @@ public sealed partial class GraftServer
             // A client that hasn't read a response by now never will. Wait only for the last bytes of the other
             // responses.
             using var timeout = new CancellationTokenSource(
-                empty.IsCompleted ? _options.DrainTimeout : LastBytesTimeout,
+                _gate.Count() == default ? _options.DrainTimeout : LastBytesTimeout,
                 _time
             );
             await _web.StopAsync(timeout.Token);

@@ -16,8 +16,9 @@ namespace Graft.Server;
 /// A node with a replicated SQLite database. Serves the HTTP API on the same port as the node protocol.
 /// </summary>
 /// <remarks>
-/// Dispose of the server for a graceful shutdown: requests in progress complete, queued writes are written, leadership
-/// is transferred, and the log is closed cleanly. Process signals are left to the application. Thread-safe.
+/// Dispose of the server for a graceful shutdown: requests and transactions in progress complete, queued writes are
+/// written, leadership is transferred, and the log is closed cleanly. Process signals are left to the application.
+/// Thread-safe.
 /// </remarks>
 public sealed partial class GraftServer : IAsyncDisposable
 {
@@ -31,6 +32,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     private readonly ServerOptions _options;
     private readonly WebApplication _web;
     private readonly RequestGate _gate;
+    private readonly ServerDrain _drain;
     private readonly PlaintextClientTracker _plain;
     private readonly SecretFile? _secrets;
     private readonly ConsolePage? _console;
@@ -62,7 +64,15 @@ public sealed partial class GraftServer : IAsyncDisposable
         );
         _secrets = options.SecretFile is { } path ? new SecretFile(path, TimeProvider.System, LogSecrets) : null;
         _console = options.ConsoleMode == ConsoleMode.Off ? null : new ConsolePage(ConsoleFiles.Current);
-        _web = Build(port, ip);
+
+        // With TLS, connections from native protocol clients and other nodes also count against the limit on extra
+        // sockets (UnsettledMax).
+        var limiter = new ConnectionLimiter(
+            OpenFiles.Share(options.HttpConnectionsMax, part: 2),
+            unsettled: OpenFiles.Share(UnsettledMax, part: 4)
+        );
+        _drain = new ServerDrain(options, _gate, port.Socket, limiter);
+        _web = Build(port, limiter, ip);
     }
 
     /// <summary>The server's Raft node.</summary>
@@ -102,7 +112,8 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     /// <summary>
     /// Starts a server. Completes once the node is running and, if configured to join a cluster, has joined. Until
-    /// then, HTTP requests receive a 503 response, except for liveness probes, <c>/status</c> and the console's files.
+    /// then, data requests wait for up to their timeout, unless the node has no cluster. Other HTTP requests receive a
+    /// 503 response, except for liveness probes, <c>/status</c> and the console's files.
     /// </summary>
     /// <param name="options">The server's configuration.</param>
     /// <param name="cancellation">Cancels startup.</param>
@@ -140,6 +151,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true, Time = parts.Time });
+        machine.Remote.Drain.Timeout = options.DrainTimeout;
         var accounts = new AccountMonitor(machine, parts.Time ?? TimeProvider.System);
         ApplicationRouter? router = parts.Application is { } application ? new(application) : null;
         SqliteDatabase? database = null;
@@ -158,6 +170,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Accounts = () => machine.Accounts,
             AccountState = () => accounts.State,
             WaitForAccounts = accounts.WaitAsync,
+            IsStarting = () => accounts.IsStarting,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.IsPastAgreement,
             SetMixedCluster = mixed => machine.Bootstrap.MixedCluster = mixed,
@@ -325,6 +338,11 @@ public sealed partial class GraftServer : IAsyncDisposable
             ManagesGroups = true,
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };
+        bool isUnjoined = !_options.WaitsForCluster && !node.Found && new FirstStart(nodeSeams.Disk).IsNew;
+        _gate.IsStarting = () =>
+            Volatile.Read(ref _api) is null
+                ? !_hasNoCluster && !isUnjoined
+                : seams.IsStarting() && authenticator.Unavailable is not null;
         FirstStart? first = await DecideAsync(node, nodeSeams, authenticator, cancellation);
         try
         {
@@ -526,13 +544,19 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
     }
 
-    private async Task ServeAsync(HttpContext context)
+    private async Task ServeAsync(HttpContext context, StartupRelay relay)
     {
         var client = ClientConnection.Of(context);
         client?.Begin();
         try
         {
             _gate.Origins.SetHeaders(context);
+            if (await relay.TryServeAsync(context))
+            {
+                return;
+            }
+
+            await StartupResponses.HoldAsync(context, _gate, _options.DefaultTimeout, _time);
             await (
                 _gate.IsDraining && DrainResponses.IsRefused(context)
                     ? Failures.RejectAsync(context, "this node is stopping")

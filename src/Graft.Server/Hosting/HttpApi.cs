@@ -49,6 +49,8 @@ internal sealed class HttpApi : IAsyncDisposable
     /// <summary>The gRPC routes.</summary>
     internal IReadOnlyList<Route> Calls => _calls.Value;
 
+    internal ApiServices Services => _services;
+
     internal NodeHealthCollector Vitals => _services.Vitals;
 
     internal async Task ServeAsync(HttpContext context)
@@ -60,6 +62,7 @@ internal sealed class HttpApi : IAsyncDisposable
                 _gate.ValidateHost(host, context.Request.Host.Value ?? "", context.Request.Headers.Origin.ToString())
                 ?? _gate.ValidateSite(context.Request.Headers, context.Request.Path.Value ?? "")
                 ?? _gate.Origins.ValidateCredentials(context)
+                ?? ValidateCluster(context.Request)
             )
             is var (status, reason)
         )
@@ -69,7 +72,7 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        if (!_gate.TryEnter())
+        if (!_gate.TryEnter(out bool isLate))
         {
             context.Response.Headers.Connection = "close";
             await Failures.RejectAsync(context, "this node is stopping");
@@ -96,7 +99,7 @@ internal sealed class HttpApi : IAsyncDisposable
         finally
         {
             RequestTelemetry.End(context, span);
-            _gate.Leave();
+            _gate.Leave(isLate);
         }
     }
 
@@ -205,6 +208,12 @@ internal sealed class HttpApi : IAsyncDisposable
             );
         }
     }
+
+    // A restarting node forwards requests to addresses that may be outdated.
+    private (int Status, string Why)? ValidateCluster(HttpRequest request) =>
+        request.Headers[HranaForwarder.ForwardedHeader] is [{ } cluster] && cluster != _services.Cluster.Node.Cluster.ToString()
+            ? (421, "the request was forwarded by a node of another cluster; check that node's member addresses")
+            : null;
 
     private static bool IsGet(HttpContext context) =>
         HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);

@@ -4,17 +4,18 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Admits requests: only those with an allowed Host and origin, and none while the server is stopping.
+/// Admits requests: only those with an allowed Host and origin, and none once the server has drained.
 /// </summary>
 internal sealed class RequestGate : IDisposable
 {
     private const int FewRequests = 2;
 
     private readonly HashSet<string> _hosts = new(StringComparer.OrdinalIgnoreCase) { "localhost" };
-    private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
     private int _inside;
+    private int _late;
+    private long _enteredAt;
     private bool _isClosed;
     private volatile bool _isDraining;
 
@@ -32,11 +33,17 @@ internal sealed class RequestGate : IDisposable
 
     internal OriginPolicy Origins { get; }
 
-    /// <summary>Canceled when the gate closes, to end requests that would otherwise run indefinitely.</summary>
+    /// <summary>Canceled after the stop delay, to end requests that would otherwise run indefinitely.</summary>
     internal CancellationToken Closing => _closing.Token;
 
     /// <summary>Whether the server is draining, that is, still serving clients but steering them elsewhere.</summary>
     internal bool IsDraining => _isDraining;
+
+    /// <summary>Returns whether the node can't serve data requests yet, but expects to.</summary>
+    internal Func<bool> IsStarting { get; set; } = static () => true;
+
+    /// <summary>The time since the last request arrived.</summary>
+    internal TimeSpan IdleFor => TimeProvider.System.GetElapsedTime(Volatile.Read(ref _enteredAt));
 
     /// <summary>Whether few enough requests are in progress that each can have a dedicated thread.</summary>
     internal bool IsQuiet => Volatile.Read(ref _inside) - CountStreams() <= FewRequests;
@@ -110,59 +117,54 @@ internal sealed class RequestGate : IDisposable
             );
     }
 
+    /// <param name="isLate">Whether the request has arrived after <see cref="EndStreamsAsync"/>.</param>
     /// <returns>False once the gate is closed. If true, the caller must call <see cref="Leave"/>.</returns>
-    internal bool TryEnter()
+    internal bool TryEnter(out bool isLate)
     {
         lock (_gate)
         {
-            _inside += _isClosed ? 0 : 1;
+            isLate = _closing.IsCancellationRequested;
+            if (!_isClosed)
+            {
+                (_inside, _late) = (_inside + 1, _late + (isLate ? 1 : 0));
+                _enteredAt = TimeProvider.System.GetTimestamp();
+            }
+
             return !_isClosed;
         }
     }
 
-    internal void Leave()
+    internal void Leave(bool isLate)
     {
         lock (_gate)
         {
-            _inside--;
-            SignalIfEmpty_NeedsLock();
+            (_inside, _late) = (_inside - 1, _late - (isLate ? 1 : 0));
         }
     }
 
-    /// <summary>Drains for a while: steers clients elsewhere but keeps serving them.</summary>
-    /// <remarks>
-    /// Kubernetes removes an endpoint while the node is stopping, not before, so requests keep arriving.
-    /// </remarks>
-    internal async Task LingerAsync(TimeSpan delay, TimeProvider time)
+    /// <summary>Counts the requests in progress that arrived before and after <see cref="EndStreamsAsync"/>.</summary>
+    internal (int Early, int Late) Count()
     {
-        if (delay > TimeSpan.Zero)
+        lock (_gate)
         {
-            _isDraining = true;
-            await Task.Delay(delay, time, CancellationToken.None);
+            return (_inside - _late, _late);
         }
     }
+
+    /// <summary>Sets <see cref="IsDraining"/>.</summary>
+    internal void BeginDraining() => _isDraining = true;
+
+    /// <summary>Cancels <see cref="Closing"/>.</summary>
+    internal Task EndStreamsAsync() => _closing.CancelAsync();
 
     /// <summary>Stops admitting requests.</summary>
-    /// <remarks>Completes once all requests in progress have finished.</remarks>
-    internal async Task CloseAsync()
+    internal void Close()
     {
         lock (_gate)
         {
             _isClosed = true;
-            SignalIfEmpty_NeedsLock();
         }
-
-        await _closing.CancelAsync();
-        await _empty.Task;
     }
 
     public void Dispose() => _closing.Dispose();
-
-    private void SignalIfEmpty_NeedsLock()
-    {
-        if (_isClosed && _inside == 0)
-        {
-            _empty.TrySetResult();
-        }
-    }
 }

@@ -18,6 +18,9 @@ internal sealed record ServerDependencies
     /// <summary>Returns whether the accounts can be used for authentication.</summary>
     internal Func<AccountState> AccountState { get; init; } = static () => Server.AccountState.Current;
 
+    /// <inheritdoc cref="AccountMonitor.IsStarting"/>
+    internal Func<bool> IsStarting { get; init; } = static () => false;
+
     /// <summary>Waits briefly if the accounts are about to become current.</summary>
     internal Func<CancellationToken, ValueTask> WaitForAccounts { get; init; } = static _ => default;
 

@@ -3,12 +3,62 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Responds to requests while the node is starting. Like rqlite, reports only that the node is alive.
+/// Responds to requests while the node is starting. Data requests wait, because many clients never retry. Other
+/// requests learn only that the node is alive, as in rqlite.
 /// </summary>
 internal static class StartupResponses
 {
     // rqlite's status for a store that isn't open yet. rqlite clients expect the leader field.
     private const string Status = """{"store":{"open":false,"ready":false,"leader":{"node_id":"","addr":""}}}""";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    // libSQL clients can neither set a timeout nor retry.
+    private static readonly TimeSpan LibsqlTimeout = TimeSpan.FromMinutes(1);
+
+    private static readonly string[] DataPrefixes =
+    [
+        "/db/", "/dump", "/graft.v1.", "/api/v1/transactions", "/api/v1/sessions", "/api/v1/outcome", EventSourceRetry.ChangesPath,
+    ];
+
+    /// <summary>Delays a data request until the node has started or is stopping, or the request times out.</summary>
+    internal static async ValueTask HoldAsync(HttpContext context, RequestGate gate, TimeSpan defaultTimeout, TimeProvider time)
+    {
+        if (!gate.IsStarting() || !(IsLibsql(context) || IsForData(context.Request.Path.Value ?? "")))
+        {
+            return;
+        }
+
+        long began = time.GetTimestamp();
+        TimeSpan timeout = TimeoutOf(context.Request, IsLibsql(context) ? LibsqlTimeout : defaultTimeout);
+        while (gate.IsStarting() && !gate.IsDraining && time.GetElapsedTime(began) < timeout)
+        {
+            await Task.Delay(PollInterval, time, context.RequestAborted);
+        }
+    }
+
+    private static bool IsLibsql(HttpContext context) =>
+        context.WebSockets.IsWebSocketRequest
+        || context.Request.Path.Value is ['/', 'v', >= '1' and <= '3', ..]
+        || (context.Request.Path.Value is "/" && HttpMethods.IsPost(context.Request.Method));
+
+    private static bool IsForData(string path) =>
+        path != RpcApi.StatusPath
+        && Array.Exists(DataPrefixes, prefix => path.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static TimeSpan TimeoutOf(HttpRequest request, TimeSpan defaultTimeout)
+    {
+        try
+        {
+            TimeSpan? timeout = QueryParameters.Parse(request.QueryString.Value ?? "").Duration("timeout");
+            return timeout > TimeSpan.Zero ? timeout.Value : defaultTimeout;
+        }
+        catch (RequestRefusedException)
+        {
+            // The request would fail in any case.
+            return TimeSpan.Zero;
+        }
+    }
 
     /// <summary>Responds to a request.</summary>
     /// <param name="context">The request.</param>

@@ -134,6 +134,17 @@ internal sealed class HranaHttp(
             using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
             IHranaReader reader = isProtobuf ? Protobuf : Json;
             HranaPipeline pipeline = isCursor ? reader.ReadCursor(body, lease) : reader.ReadPipeline(body, lease);
+            bool staysOpen = pipeline.Requests is not [.., { Kind: HranaKind.CloseStream }];
+            if (
+                staysOpen
+                && relay.IsDraining
+                && (pipeline.Baton is null || PortableState.Read(pipeline.Baton, client.Caller.Name) is not null)
+                && await relay.TryPlaceElsewhereAsync(exchange, body)
+            )
+            {
+                return;
+            }
+
             using HranaWriter writer = isProtobuf
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
@@ -156,39 +167,52 @@ internal sealed class HranaHttp(
                 return;
             }
 
-            HttpStream stream;
+            int running = staysOpen ? 1 : 0;
+            streams.CountRunning(running);
             try
             {
-                stream = await FindStreamAsync(pipeline.Baton, client, exchange.Aborted);
+                await RunHereAsync(exchange, client, pipeline, writer, isCursor, mustClaim: hasKey && hasState);
             }
-            catch (HranaException exception)
-                when (exception.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
+            finally
             {
-                EndStream(HranaError.Of(exception), pipeline, isCursor, writer);
-                await exchange.RespondLargeAsync(output, writer.ContentType);
-                return;
+                streams.CountRunning(-running);
             }
-
-            // Claim only now, so that a request for an expired stream doesn't use up its key.
-            if (hasKey && hasState)
-            {
-                await ClaimAsync(exchange, stream, pipeline.Baton!);
-            }
-
-            cluster.SetServedBy(exchange);
-            if (isCursor)
-            {
-                await SendCursorAsync(exchange, stream, pipeline.Requests[0], writer);
-                return;
-            }
-
-            await RunAsync(stream, pipeline.Requests, writer, exchange.Aborted);
-            await exchange.RespondLargeAsync(output, writer.ContentType);
         }
         catch (Exception failure) when (!exchange.Response.HasStarted && HranaBatch.IsKnown(failure, exchange.Aborted))
         {
             await RefuseAsync(exchange, failure);
         }
+    }
+
+    private async Task RunHereAsync(RequestContext exchange, HranaClient client, HranaPipeline pipeline, HranaWriter writer, bool isCursor, bool mustClaim)
+    {
+        HttpStream stream;
+        try
+        {
+            stream = await FindStreamAsync(pipeline.Baton, client, exchange.Aborted);
+        }
+        catch (HranaException exception) when (exception.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
+        {
+            EndStream(HranaError.Of(exception), pipeline, isCursor, writer);
+            await exchange.RespondLargeAsync(writer.Output, writer.ContentType);
+            return;
+        }
+
+        // Claim only now, so that a request for an expired stream doesn't use up its key.
+        if (mustClaim)
+        {
+            await ClaimAsync(exchange, stream, pipeline.Baton!);
+        }
+
+        cluster.SetServedBy(exchange);
+        if (isCursor)
+        {
+            await SendCursorAsync(exchange, stream, pipeline.Requests[0], writer);
+            return;
+        }
+
+        await RunAsync(stream, pipeline.Requests, writer, exchange.Aborted);
+        await exchange.RespondLargeAsync(writer.Output, writer.ContentType);
     }
 
     private async ValueTask ClaimAsync(RequestContext exchange, HttpStream stream, string baton)

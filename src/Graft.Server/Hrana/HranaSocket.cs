@@ -27,6 +27,8 @@ internal sealed class HranaSocket(
     // The longest allowed pause within a message. Clients normally send a message without pausing.
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+
     private readonly IHranaReader _reader = isProtobuf ? new HranaProtobufReader() : new HranaJsonReader();
     private readonly CancellationTokenSource _aborted = CancellationTokenSource.CreateLinkedTokenSource(
         exchange.Aborted
@@ -43,11 +45,13 @@ internal sealed class HranaSocket(
     private WebSocketMessageType MessageType => isProtobuf ? WebSocketMessageType.Binary : WebSocketMessageType.Text;
 
     /// <summary>Serves the socket until the client or the server closes the connection.</summary>
+    /// <param name="mayFinish">Returns whether a stopping server still waits for transactions.</param>
     /// <param name="stopping">Canceled when the server stops.</param>
-    internal async Task RunAsync(CancellationToken stopping)
+    internal async Task RunAsync(Func<bool> mayFinish, CancellationToken stopping)
     {
         Task stop = Task.CompletedTask;
-        using (stopping.UnsafeRegister(_ => stop = StopAsync(), null))
+        bool isOver = false;
+        using (stopping.UnsafeRegister(_ => stop = StopAsync(() => !Volatile.Read(ref isOver) && mayFinish()), null))
         {
             try
             {
@@ -78,6 +82,7 @@ internal sealed class HranaSocket(
             }
         }
 
+        Volatile.Write(ref isOver, true);
         await stop;
         if (_failure is { } failure)
         {
@@ -98,10 +103,15 @@ internal sealed class HranaSocket(
         _sending.Dispose();
     }
 
-    // Completes the requests in progress and closes the socket. The client must send any remaining requests to another
-    // node.
-    private async Task StopAsync()
+    // Completes the transactions and requests in progress, and closes the socket. The client must send any remaining
+    // requests to another node.
+    private async Task StopAsync(Func<bool> mayFinish)
     {
+        while (_streams is { HasTransactions: true } && mayFinish())
+        {
+            await Task.Delay(PollInterval, CancellationToken.None);
+        }
+
         await _outstanding.DrainAsync();
         await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "this node is stopping");
         await _aborted.CancelAsync();

@@ -16,6 +16,11 @@ internal sealed class HranaSockets(HranaResources resources, HttpLogins logins, 
     // a pong, because the Go client reads nothing while idle and never sends one.
     private static readonly TimeSpan KeepAlivePeriod = TimeSpan.FromSeconds(15);
 
+    private volatile bool _mayFinish = true;
+
+    /// <summary>Lets a stopping server close the sockets that still have open transactions.</summary>
+    internal void AbandonTransactions() => _mayFinish = false;
+
     /// <summary>Returns the options for accepting a socket.</summary>
     internal static WebSocketAcceptContext AcceptContextFor(string? version) =>
         new()
@@ -28,6 +33,12 @@ internal sealed class HranaSockets(HranaResources resources, HttpLogins logins, 
     /// <summary>Accepts and serves a WebSocket. Completes when the socket closes.</summary>
     internal async Task ServeAsync(RequestContext exchange)
     {
+        if (stopping.IsCancellationRequested)
+        {
+            await Failures.RejectAsync(exchange.Http, "this node is stopping");
+            return;
+        }
+
         IList<string> requested = exchange.Http.WebSockets.WebSocketRequestedProtocols;
         string? version = Array.Find(Versions, requested.Contains);
         if (version is null && requested.Count > 0)
@@ -57,6 +68,6 @@ internal sealed class HranaSockets(HranaResources resources, HttpLogins logins, 
             logins,
             isProtobuf: version == Versions[0]
         );
-        await served.RunAsync(stopping);
+        await served.RunAsync(() => _mayFinish, stopping);
     }
 }

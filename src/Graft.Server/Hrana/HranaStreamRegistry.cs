@@ -32,6 +32,19 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     // Cursor responses in progress. Clients receive a cursor's baton before the rest of the response.
     private readonly Dictionary<string, TaskCompletionSource> _cursors = new(StringComparer.Ordinal);
     private bool _isClosed;
+    private int _running;
+
+    /// <summary>Whether a stream has an open transaction, or runs a request that may leave one open.</summary>
+    internal bool HasTransactions
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return Volatile.Read(ref _running) > 0 || _kept.Values.Any(static kept => !kept.Stream.Stream.IsAutocommit);
+            }
+        }
+    }
 
     /// <summary>The number of streams held.</summary>
     internal int Count
@@ -44,6 +57,9 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
             }
         }
     }
+
+    /// <summary>Changes the number of running requests that don't close their stream.</summary>
+    internal void CountRunning(int change) => Interlocked.Add(ref _running, change);
 
     /// <summary>Generates a baton.</summary>
     /// <param name="isReplaceable">

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Graft.Server;
 
 /// <summary>The streams, cursors and stored SQL texts of one WebSocket.</summary>
@@ -15,8 +17,11 @@ internal sealed class SocketStreams(
 {
     private const int StreamsMax = 1000;
 
-    private readonly Dictionary<int, SocketStream> _streams = [];
+    private readonly ConcurrentDictionary<int, SocketStream> _streams = new(concurrencyLevel: 1, capacity: 1);
     private readonly Dictionary<int, SocketStream> _cursors = [];
+
+    /// <summary>Whether a stream has an open transaction. Thread-safe.</summary>
+    internal bool HasTransactions => _streams.Any(static each => !each.Value.Stream.IsAutocommit);
 
     /// <summary>Accepts a request.</summary>
     /// <param name="request">The request.</param>
@@ -51,7 +56,7 @@ internal sealed class SocketStreams(
                 return (null, RespondEmptyAsync);
             case HranaKind.CloseStream:
                 // The stream may not exist: clients also close streams that failed to open.
-                return _streams.Remove(request.StreamId, out SocketStream? closed)
+                return _streams.TryRemove(request.StreamId, out SocketStream? closed)
                     ? (closed, writer => CloseAsync(closed, writer))
                     : (null, RespondEmptyAsync);
             case HranaKind.OpenCursor:

@@ -233,8 +233,9 @@ public sealed class ServerOptions
     public TimeSpan StopDelay { get; set; }
 
     /// <summary>
-    /// How long shutdown waits for requests in progress. Shutdown then waits up to the same time again for queued
-    /// writes. Must not be negative.
+    /// How long shutdown waits for open transactions and requests in progress, and a planned leadership transfer for
+    /// the holder of the write lock. Shutdown then waits up to the same time for requests that arrived meanwhile, and
+    /// again for queued writes. Must not be negative.
     /// </summary>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

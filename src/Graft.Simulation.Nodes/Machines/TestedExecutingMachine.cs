@@ -36,6 +36,8 @@ internal sealed class TestedExecutingMachine(
 
     public bool ExpectsCommits => Locking.ExpectsCommits;
 
+    public TransactionDrain Drain => Locking.Drain;
+
     internal required DiskFolder Folder { get; init; }
 
     internal bool IsStaging { get; private set; }

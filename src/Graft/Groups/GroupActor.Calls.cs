@@ -11,6 +11,9 @@ namespace Graft;
 /// </summary>
 internal sealed partial class GroupActor
 {
+    // The share of a transfer's timeout that it may spend waiting for the holder of the write lock.
+    private const double HolderShare = 0.6;
+
     private static readonly TimeSpan DrainPause = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The group's published state, as of the last turn.</summary>
@@ -267,7 +270,10 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="Leadership.TransferAsync"/>
     internal Task<TransferResult> TransferAsync(NodeId? target, TimeSpan timeout, bool isLeaving = false) =>
-        _leadership.TransferAsync(target, timeout, isLeaving);
+        WriteLock is { Drain: not null } writeLock && target != View.Leader
+            ? writeLock.PauseForAsync(isLeaving ? TimeSpan.MaxValue : timeout * HolderShare, waited =>
+                _leadership.TransferAsync(target, isLeaving ? timeout : WaitTime.Clamp(timeout - waited), isLeaving))
+            : _leadership.TransferAsync(target, timeout, isLeaving);
 
     /// <summary>Returns the voter that a transfer without a target would choose, or null if there is none.</summary>
     internal Task<NodeId?> FindSuccessorAsync() =>
@@ -275,7 +281,9 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="Leadership.YieldAsync"/>
     internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term, TimeSpan delay) =>
-        _leadership.YieldAsync(claimant, term, delay);
+        WriteLock is { Drain: not null } writeLock
+            ? writeLock.PauseForAsync(TimeSpan.MaxValue, _ => _leadership.YieldAsync(claimant, term, delay))
+            : _leadership.YieldAsync(claimant, term, delay);
 
     /// <inheritdoc cref="Leadership.LastRequested"/>
     internal RequestedTransfer? LastRequestedTransfer => _leadership.LastRequested;

@@ -23,6 +23,9 @@ public sealed partial class GraftNode
     public IAsyncEnumerable<NodeEvent> WatchAsync(CancellationToken cancellation = default) =>
         CallerContext.DetachAsync(_runtime.Callbacks.Broadcaster.ReadAsync(cancellation));
 
+    /// <inheritdoc cref="Leaving.StepDownAsync"/>
+    internal Task StepDownAsync() => _leaving.StepDownAsync();
+
     /// <summary>
     /// Keeps this node from taking over because of its priority while the application that it hosts is failing. The
     /// node can still win elections, and accepts requested transfers.

@@ -460,6 +460,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         BeginDraining();
         CancelWork();
         await _maintenance.EndAsync();
+        await _leaving.DrainTransactionsAsync();
 
         // Don't leave after a failed start: the node should come back as the same member.
         if (_options.LeaveOnStop && _isUp)

@@ -258,7 +258,7 @@ internal sealed class LeadershipClaim(
                 CallMethod.ClaimLeadership,
                 group.Id,
                 body,
-                group.ElectionTimeout * 3,
+                (group.ElectionTimeout * 3) + (group.WriteLock?.Drain?.Timeout ?? TimeSpan.Zero),
                 hops: 0,
                 CancellationToken.None
             );

@@ -15,6 +15,7 @@ internal sealed class Leaving(
 {
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     private NodeId Self => runtime.Identity.Node;
 
@@ -60,6 +61,25 @@ internal sealed class Leaving(
         return await ContextTasks.WhenAllAsync(groups.Select(group => LeaveAsync(group, timeout)));
     }
 
+    /// <summary>Lets the open transactions finish, unless the node's host has already done so.</summary>
+    internal Task DrainTransactionsAsync() =>
+        ContextTasks.WhenAllAsync(runtime.AllGroups().Select(DrainTransactionsAsync));
+
+    private async Task DrainTransactionsAsync(GroupActor group)
+    {
+        if (group.WriteLock?.Drain is not { Begun.IsCancellationRequested: false } drain)
+        {
+            return;
+        }
+
+        drain.Begin();
+        Instant deadline = runtime.Clock.Now + drain.Timeout;
+        while (!drain.IsIdle && !group.IsStopped && runtime.Clock.Now < deadline)
+        {
+            await Task.Delay(PollInterval, runtime.Clock.Time, CancellationToken.None);
+        }
+    }
+
     /// <summary>Leaves all groups at shutdown, and records the outcome.</summary>
     internal async Task TryLeaveAsync(TimeSpan timeout)
     {
@@ -85,6 +105,9 @@ internal sealed class Leaving(
     /// later.
     /// </remarks>
     internal Task HandOverAsync() => ContextTasks.WhenAllAsync(runtime.AllGroups().Select(HandOverAsync));
+
+    /// <summary>Transfers leadership of all groups. The node continues to serve as a follower.</summary>
+    internal Task StepDownAsync() => ContextTasks.WhenAllAsync(runtime.AllGroups().Select(TransferAsync));
 
     private async Task HandOverAsync(GroupActor group)
     {

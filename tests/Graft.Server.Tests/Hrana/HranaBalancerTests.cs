@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -13,6 +14,7 @@ public sealed class HranaBalancerTests : IAsyncLifetime
     private static readonly Uri Balancer = new("http://10.0.0.1:8080");
 
     private readonly List<SqliteServer> _servers = [];
+    private readonly List<ServerOptions> _options = [];
     private readonly HttpClient _client;
     private Uri _address = Balancer;
     private string? _baton;
@@ -21,9 +23,9 @@ public sealed class HranaBalancerTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _servers.Add(await SqliteServer.StartAsync(configure: TestServer.BeCalm));
-        _servers.Add(await SqliteServer.StartAsync(_servers[0]));
-        _servers.Add(await SqliteServer.StartAsync(_servers[0]));
+        _servers.Add(await SqliteServer.StartAsync(configure: options => { TestServer.BeCalm(options); _options.Add(options); }));
+        _servers.Add(await SqliteServer.StartAsync(_servers[0], configure: _options.Add));
+        _servers.Add(await SqliteServer.StartAsync(_servers[0], configure: _options.Add));
     }
 
     public async ValueTask DisposeAsync()
@@ -77,9 +79,46 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         Assert.Equal("4", await AskAsync("SELECT count(*) FROM t"));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task A_stopping_node_finishes_its_transactions_and_places_new_ones_elsewhere(int node)
+    {
+        await RunAsync("CREATE TABLE t(a)");
+        await Poll.UntilAsync(() => _servers.TrueForAll(static server => server.Server.Node.Group().Members.Members.ToArray().Count(static each => each.IsVoter) == 3));
+        SqliteServer owner = _servers[node];
+        _options[node].DrainTimeout = HangLimit.Duration;
+        _baton = await BeginOnAsync(owner);
+
+        Task stopping = owner.Server.DisposeAsync().AsTask();
+        string? late = await BeginOnAsync(owner);
+        for (int i = 0; i < 3; i++)
+        {
+            Assert.Equal("", await RunAsync("INSERT INTO t VALUES (1)"));
+        }
+
+        Assert.Equal("", await RunAsync("COMMIT"));
+        await stopping;
+        _servers.Remove(owner);
+        await owner.DisposeAsync();
+
+        _baton = late;
+        Assert.Equal("", await RunAsync("INSERT INTO t VALUES (2)"));
+        Assert.Equal("", await RunAsync("COMMIT"));
+        Assert.Equal("5", await AskAsync("SELECT sum(a) FROM t"));
+
+        static async Task<string?> BeginOnAsync(SqliteServer server)
+        {
+            string response = await server.Client.PostAsync("/v2/pipeline", Pipeline("BEGIN", baton: null));
+            Assert.StartsWith("200 ", response, StringComparison.Ordinal);
+            return (string?)JsonNode.Parse(response[4..])!["baton"];
+        }
+    }
+
     [Fact]
     public async Task A_transaction_whose_node_is_gone_is_refused_and_the_next_one_is_not()
     {
+        _options.ForEach(static options => options.DrainTimeout = TimeSpan.Zero);
         await RunAsync("CREATE TABLE t(a)");
         await RunAsync("BEGIN");
         await RunAsync("INSERT INTO t VALUES (1)");

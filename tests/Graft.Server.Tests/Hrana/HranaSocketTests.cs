@@ -142,14 +142,23 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Fact]
-    public async Task A_stopping_server_sends_a_close_reason()
+    public async Task A_stopping_server_lets_a_transaction_finish_and_sends_a_close_reason()
     {
-        SqliteServer server = await SqliteServer.StartAsync();
+        SqliteServer server = await SqliteServer.StartAsync(configure: static options => options.DrainTimeout = HangLimit.Duration);
         using ClientWebSocket socket = await ConnectAsync(server, "hrana2");
         await SendAsync(socket, Hello);
         await ReceiveAsync(socket);
+        await SendAsync(socket, Request(1, """{"type":"open_stream","stream_id":1}"""));
+        await ReceiveAsync(socket);
+        await SendAsync(socket, Execute(2, """{"sql":"BEGIN"}"""));
+        await ReceiveAsync(socket);
 
         Task stopped = server.DisposeAsync().AsTask();
+        foreach (string sql in (string[])["CREATE TABLE t(a)", "COMMIT"])
+        {
+            await SendAsync(socket, Execute(3, $$"""{"sql":"{{sql}}"}"""));
+            Assert.Equal("response_ok", (string?)(await ReceiveAsync(socket))["type"]);
+        }
 
         WebSocketReceiveResult end = await socket.ReceiveAsync(new byte[100], Cancellation);
         Assert.Equal(WebSocketCloseStatus.EndpointUnavailable, end.CloseStatus);

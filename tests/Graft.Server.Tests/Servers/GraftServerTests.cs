@@ -304,29 +304,18 @@ public sealed class GraftServerTests
     }
 
     [Fact]
-    public async Task Stopping_drains_active_requests_and_rejects_new_ones()
+    public async Task Stopping_drains_active_requests_and_serves_new_ones_meanwhile()
     {
-        TestServer server = await TestServer.StartAsync();
+        TestServer server = await TestServer.StartAsync(static options => options.DrainTimeout = TimeSpan.FromMinutes(10));
         var gate = new TaskCompletionSource();
         server.Database.Gate = gate.Task;
         Task<string> underWay = server.Client.PostAsync("/db/execute", """["INSERT a"]""");
         await server.Database.Entered.Task;
 
         Task stopping = server.Server.DisposeAsync().AsTask();
-        using (
-            HttpResponseMessage turnedAway = await server.Client.SendAsync(
-                HttpMethod.Post,
-                "/db/execute",
-                """["INSERT b"]"""
-            )
-        )
-        {
-            Assert.Equal(
-                "this node is stopping\n",
-                await turnedAway.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
-            );
-            Assert.Equal("rejected", turnedAway.Headers.GetValues("X-Graft-Outcome").Single());
-        }
+        server.Database.Gate = Task.CompletedTask;
+        Assert.Equal("503 this node is stopping", await server.Client.GetAsync("/readyz"));
+        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT b"]"""), StringComparison.Ordinal);
 
         Assert.False(stopping.IsCompleted);
         gate.SetResult();

@@ -1,12 +1,77 @@
 using System.Text;
+using Graft.Network;
 using Graft.Pages;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
 
-/// <summary>Tests that a starting node reports its state and rejects data requests.</summary>
+/// <summary>Tests that a starting node reports its state and holds data requests.</summary>
 public sealed class StartupResponsesTests
 {
+    [Theory]
+    [InlineData("POST", "/db/execute", "", 10)]
+    [InlineData("GET", "/db/query", "?timeout=2s", 2)]
+    [InlineData("GET", "/db/query", "?timeout=soon", 0)]
+    [InlineData("POST", "/v2/pipeline", "", 60)]
+    [InlineData("POST", "/", "", 60)]
+    [InlineData("POST", "/graft.v1.Group/Write", "", 10)]
+    [InlineData("POST", "/graft.v1.Group/GetStatus", "", 0)]
+    [InlineData("POST", "/grpc.health.v1.Health/Check", "", 0)]
+    [InlineData("GET", "/readyz", "", 0)]
+    [InlineData("GET", "/health", "", 0)]
+    [InlineData("GET", "/metrics", "", 0)]
+    public async Task Only_data_requests_wait_and_only_until_their_timeout(string method, string path, string query, int seconds)
+    {
+        var clock = new SteppingClock();
+        using var gate = new RequestGate(new ServerOptions { Listen = new NodeAddress("127.0.0.1", 0) });
+        var context = new DefaultHttpContext { Request = { Method = method, Path = path, QueryString = new QueryString(query) } };
+
+        await StartupResponses.HoldAsync(context, gate, TimeSpan.FromSeconds(10), clock);
+
+        Assert.Equal(seconds, clock.GetTimestamp());
+    }
+
+    [Fact]
+    public async Task A_restarting_node_forwards_libsql_requests_only_to_its_own_cluster()
+    {
+        await using TestServer peer = await TestServer.StartAsync();
+        string own = peer.Server.Node.Cluster.ToString();
+
+        Assert.Contains("\"results\":[]", await SendAsync(own, "localhost"), StringComparison.Ordinal);
+        Assert.Null(await SendAsync("c1", "localhost"));
+        Assert.Null(await SendAsync(own, "other.example"));
+
+        async Task<string?> SendAsync(string cluster, string host)
+        {
+            var self = new NodeAddress("127.0.0.1", 0);
+            using var gate = new RequestGate(new ServerOptions { Listen = self });
+            var members = new MembersFile("", cluster, [("n1", self), ("n2", peer.Server.Address)]);
+            using var relay = new StartupRelay(members, gate, new SocketNetwork());
+            using var request = new MemoryStream("""{"requests":[]}"""u8.ToArray());
+            using var response = new MemoryStream();
+            var context = new DefaultHttpContext
+            {
+                Request = { Method = "POST", Path = "/v2/pipeline", Host = new HostString(host), Body = request },
+                Response = { Body = response },
+            };
+            return await relay.TryServeAsync(context) ? Encoding.UTF8.GetString(response.ToArray()) : null;
+        }
+    }
+
+    [Fact]
+    public async Task A_held_request_is_served_once_the_node_has_caught_up()
+    {
+        int checks = 0;
+        await using TestServer server = await TestServer.StartAsync(change: seams =>
+            seams with
+            {
+                IsStarting = () => Interlocked.Increment(ref checks) < 4,
+                AccountState = () => Volatile.Read(ref checks) < 4 ? AccountState.Opening : AccountState.Current,
+            });
+
+        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("GET", "/livez", "", 200, "ok\n")]
     [InlineData("GET", "/readyz", "?noleader", 200, "[+]node ok\n")]
@@ -35,5 +100,21 @@ public sealed class StartupResponsesTests
         Assert.Equal(status, context.Response.StatusCode);
         Assert.StartsWith(answer, Encoding.UTF8.GetString(body.ToArray()), StringComparison.Ordinal);
         Assert.Equal(status == 503 ? "rejected" : "", context.Response.Headers["X-Graft-Outcome"].ToString());
+    }
+
+    // Each timer fires at once, and advances the clock by a second.
+    private sealed class SteppingClock : TimeProvider
+    {
+        private long _seconds;
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => _seconds;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            _seconds++;
+            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
     }
 }

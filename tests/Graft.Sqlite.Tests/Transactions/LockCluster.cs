@@ -38,6 +38,13 @@ internal static class LockCluster
 
     internal static WriteLockStatus StatusOf(SqliteDatabase node) => node.Machine.Transactions.WriteLock!.Status;
 
+    /// <summary>Transfers leadership without waiting for the holder.</summary>
+    internal static Task DeposeAsync(SqliteDatabase leader)
+    {
+        leader.Machine.Remote.Drain.Timeout = TimeSpan.Zero;
+        return leader.Group.TransferLeadershipAsync();
+    }
+
     internal static async Task AllAsync(int count, Func<int, Task> start)
     {
         foreach (Task task in Enumerable.Range(0, count).Select(start).ToArray())

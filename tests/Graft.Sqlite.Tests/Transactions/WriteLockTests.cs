@@ -206,7 +206,7 @@ public sealed class WriteLockTests
                 await RunAsync(holder, "INSERT INTO item(body) VALUES (random()) RETURNING *");
                 if (changesLeader)
                 {
-                    await at("a").Group.TransferLeadershipAsync();
+                    await DeposeAsync(at("a"));
                 }
 
                 await WriteAsync(at("c"), Add);
@@ -339,7 +339,7 @@ public sealed class WriteLockTests
                 await world.World.DelayAsync(Flush);
                 TimeSpan began = world.World.Time.Elapsed;
 
-                await at("a").Group.TransferLeadershipAsync();
+                await DeposeAsync(at("a"));
                 await waiters;
                 await writing;
 
@@ -361,6 +361,7 @@ public sealed class WriteLockTests
                     {
                         // The transfer begins while the commit is on its way from a client to the leader.
                         world.Silence("b");
+                        at("a").Machine.Remote.Drain.Timeout = TimeSpan.Zero;
                         Task transfer = group.TransferLeadershipAsync(world.Nodes["b"].Id, default, cancellation);
                         await world.World.DelayAsync(Flush);
                         var direct = new WriteOptions { IsLocalOnly = true };
@@ -390,7 +391,7 @@ public sealed class WriteLockTests
                 Task<SqlTransaction> waiting = at("b").BeginAsync(Locking).AsTask();
                 await world.World.DelayAsync(Flush);
 
-                await at("a").Group.TransferLeadershipAsync();
+                await DeposeAsync(at("a"));
                 await IncrementAsync(await waiting);
 
                 await Assert.ThrowsAsync<TransactionConflictException>(async () => await holder.CommitAsync());

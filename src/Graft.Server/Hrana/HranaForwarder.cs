@@ -1,0 +1,172 @@
+using System.Globalization;
+using System.Net;
+using Graft.Network;
+using Microsoft.AspNetCore.Http;
+
+namespace Graft.Server;
+
+/// <summary>Sends a client's libSQL request to another node, and relays the response.</summary>
+/// <param name="cluster">The ID of this node's cluster.</param>
+/// <param name="network">Opens connections with the same transport and certificates that nodes use.</param>
+internal sealed class HranaForwarder(string cluster, INetwork network) : IDisposable
+{
+    // Every node accepts this Host header.
+    private const string Host = "localhost";
+
+    /// <summary>Marks a forwarded request, to prevent loops. The value is the sender's cluster ID.</summary>
+    internal const string ForwardedHeader = "X-Graft-Relayed";
+
+    private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(3);
+    private static readonly HttpRequestOptionsKey<NodeAddress> AddressOption = new("place");
+    private static readonly string[] Sent = ["Authorization", "X-Libsql-Client-Version", IdempotencyKey.Header];
+    private static readonly string[] Returned =
+    [
+        "Content-Type",
+        "WWW-Authenticate",
+        "X-RQLITE-SERVED-BY",
+        "X-Graft-Outcome",
+    ];
+
+    // No timeout here: the node that holds the stream enforces the time limits.
+    private readonly HttpClient _client = new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = (context, cancellation) => ConnectAsync(network, context, cancellation),
+            ConnectTimeout = ConnectMax,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = false,
+        }
+    )
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+    };
+
+    private int _forwarding;
+
+    /// <summary>Whether a forwarded request is in progress.</summary>
+    internal bool IsBusy => Volatile.Read(ref _forwarding) > 0;
+
+    /// <summary>Forwards a request.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="body">The request body.</param>
+    /// <param name="address">The other node.</param>
+    /// <param name="canRunHere">Whether to return false if the other node doesn't accept the credentials.</param>
+    /// <returns>False if the node is unreachable, in which case the request had no effect.</returns>
+    /// <exception cref="HranaException">The response was lost.</exception>
+    internal async Task<bool> TryForwardAsync(HttpContext context, HttpContent body, NodeAddress address, bool canRunHere)
+    {
+        using HttpRequestMessage request = CreateRequest(HttpMethod.Post, address, context.Request.Path);
+        foreach (string name in Sent.Where(context.Request.Headers.ContainsKey))
+        {
+            request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)context.Request.Headers[name]);
+        }
+
+        request.Content = body;
+        Interlocked.Increment(ref _forwarding);
+        try
+        {
+            using HttpResponseMessage response = await _client.SendAsync(
+                request,
+                HttpCompletionOption.ResponseHeadersRead,
+                context.RequestAborted
+            );
+
+            // Cookies aren't forwarded, and a proof is valid on only one node.
+            if (canRunHere && response.StatusCode == HttpStatusCode.Unauthorized)
+            {
+                return false;
+            }
+
+            context.Response.StatusCode = (int)response.StatusCode;
+            foreach (string name in Returned)
+            {
+                if (
+                    response.Headers.NonValidated.TryGetValues(name, out var values)
+                    || response.Content.Headers.NonValidated.TryGetValues(name, out values)
+                )
+                {
+                    context.Response.Headers[name] = values.ToArray();
+                }
+            }
+
+            context.Response.ContentLength = response.Content.Headers.ContentLength;
+            await using Stream responseBody = await response.Content.ReadAsStreamAsync(context.RequestAborted);
+            await responseBody.CopyToAsync(context.Response.Body, context.RequestAborted);
+            return true;
+        }
+        catch (HttpRequestException lost) when (lost.HttpRequestError == HttpRequestError.ConnectionError)
+        {
+            return false;
+        }
+        catch (Exception lost) when (lost is HttpRequestException or IOException && !context.Response.HasStarted)
+        {
+            throw new HranaException(
+                "OUTCOME_UNKNOWN",
+                $"the request was forwarded to the node at {address}, but the response was lost. "
+                    + "The outcome is unknown. If you sent COMMIT, check whether it was applied"
+            )
+            {
+                Status = StatusCodes.Status504GatewayTimeout,
+            };
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _forwarding);
+        }
+    }
+
+    public void Dispose() => _client.Dispose();
+
+    private HttpRequestMessage CreateRequest(HttpMethod method, NodeAddress address, PathString path)
+    {
+        var request = new HttpRequestMessage(method, string.Create(CultureInfo.InvariantCulture, $"http://{address}{path}"));
+        request.Options.Set(AddressOption, address);
+        request.Headers.Host = Host;
+        request.Headers.Add(ForwardedHeader, cluster);
+        return request;
+    }
+
+    /// <summary>Returns the first node that is ready, or else the first that is running, or null.</summary>
+    internal async Task<NodeAddress?> ChooseAsync(IReadOnlyList<NodeAddress> addresses)
+    {
+        // During a leadership transfer, no node may be ready.
+        foreach (string probe in (string[])["/readyz", "/health"])
+        {
+            foreach (NodeAddress address in addresses)
+            {
+                if (await PassesAsync(address, probe))
+                {
+                    return address;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<bool> PassesAsync(NodeAddress address, string probe)
+    {
+        using HttpRequestMessage request = CreateRequest(HttpMethod.Get, address, probe);
+        using var timeout = new CancellationTokenSource(ConnectMax);
+        try
+        {
+            using HttpResponseMessage response = await _client.SendAsync(request, timeout.Token);
+            return response.IsSuccessStatusCode;
+        }
+        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(
+        INetwork network,
+        SocketsHttpConnectionContext context,
+        CancellationToken cancellation
+    )
+    {
+        context.InitialRequestMessage.Options.TryGetValue(AddressOption, out NodeAddress address);
+        return new ConnectionStream(await network.ConnectAsync(address, cancellation));
+    }
+}
