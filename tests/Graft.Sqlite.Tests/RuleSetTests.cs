@@ -425,6 +425,25 @@ public sealed class RuleSetTests
         Assert.Null(changed.Refusal);
     }
 
+    [Fact]
+    public async Task A_write_sees_internal_tables_in_an_empty_call_of_table_list_only_before_set_6()
+    {
+        const string Insert = "INSERT INTO t SELECT max(name LIKE '_graft%') FROM pragma_table_list()";
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = RuleSets.Fifth,
+            }
+        );
+        await database.ExecuteAsync($"CREATE TABLE t(a); {Insert}");
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Sixth });
+
+        await ChangeAsync(database, RuleSets.Sixth);
+        await database.ExecuteAsync(Insert);
+
+        Assert.Equal("1\n0", await database.RowsAsync("SELECT a FROM t"));
+    }
+
     private static Fingerprint FingerprintOf(SqlRules rules) =>
         new Engine(SqliteLibrary.Load(null), foreignKeys: true, rules).Fingerprint;
 

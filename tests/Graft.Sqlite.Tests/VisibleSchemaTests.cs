@@ -23,6 +23,8 @@ public sealed class VisibleSchemaTests
         "SELECT name FROM pragma_table_list WHERE schema='main' ORDER BY name",
         "'log'\n'orders'\n'paid'\n'sqlite_schema'"
     )]
+    [InlineData("SELECT count(*) FROM pragma_table_list() WHERE schema='main'", "4")]
+    [InlineData("SELECT count(*) FROM main.PRAGMA_table_list( /**/ )t WHERE t.schema='main'", "4")]
     [InlineData("SELECT note FROM log WHERE note='sqlite_master'", "'sqlite_master'")]
     [InlineData("SELECT 'sqlite_master' || ' of ' || \"note\" FROM log", "'sqlite_master of sqlite_master'")]
     [InlineData("SELECT count(*) FROM log WHERE note = \"sqlite_master\"", "1")]

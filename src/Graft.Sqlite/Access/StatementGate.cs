@@ -9,10 +9,10 @@ namespace Graft.Sqlite;
 /// The connection, which must have <see cref="SchemaTable"/> registered if internal tables are hidden.
 /// </param>
 /// <param name="errors">The wording of errors.</param>
-/// <param name="hidesOwnTables">
-/// Whether statements that list all tables omit Graft's internal ones (<see cref="VisibleSchema"/>).
+/// <param name="rules">
+/// Determines which lists of tables omit Graft's internal ones (<see cref="VisibleSchema"/>).
 /// </param>
-internal sealed class StatementGate(SqliteConnection connection, SqlErrors errors, bool hidesOwnTables)
+internal sealed class StatementGate(SqliteConnection connection, SqlErrors errors, SqlRules rules)
 {
     /// <summary>
     /// The reason the last statement was rejected although SQLite compiled it; null if there was no rejection.
@@ -74,7 +74,9 @@ internal sealed class StatementGate(SqliteConnection connection, SqlErrors error
         }
 
         bool mayCopySchema = isWrite && (names.MentionsSchema || OwnNames.IsSchemaIn(sql)) && ChangesRows(sql);
-        byte[]? rewritten = hidesOwnTables ? VisibleSchema.Rewrite(sql, names, mayReadAll: rights is null) : null;
+        byte[]? rewritten = rules.HidesOwnTables
+            ? VisibleSchema.Rewrite(sql, names, rules, mayReadAll: rights is null)
+            : null;
         bool isSuspect =
             rights is not null
             || names.MentionsInternalTables

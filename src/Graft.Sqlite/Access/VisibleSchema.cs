@@ -82,6 +82,7 @@ internal static class VisibleSchema
     /// <summary>Rewrites a client's statement to hide the internal tables.</summary>
     /// <param name="sql">A single statement that SQLite has accepted.</param>
     /// <param name="names">The current schema.</param>
+    /// <param name="rules">The rule set.</param>
     /// <param name="mayReadAll">
     /// Whether the account may read everything. If not, <see cref="SchemaTable"/> is not substituted in the client's
     /// own SQL: if SQLite and <see cref="SqlTokens"/> tokenized that SQL differently, the substitute could stand for a
@@ -90,7 +91,7 @@ internal static class VisibleSchema
     /// <returns>
     /// The statement to run instead; null if the original cannot expose internal tables, or cannot be rewritten.
     /// </returns>
-    internal static byte[]? Rewrite(ReadOnlySpan<byte> sql, SchemaNames names, bool mayReadAll)
+    internal static byte[]? Rewrite(ReadOnlySpan<byte> sql, SchemaNames names, SqlRules rules, bool mayReadAll)
     {
         bool isNamed = IsNamedIn(sql);
         if (!isNamed && names.ViewsOfSchema.Count == 0)
@@ -98,8 +99,7 @@ internal static class VisibleSchema
             return null;
         }
 
-        var tokens = new SqlTokens();
-        tokens.Read(sql);
+        SqlTokens tokens = Tokenize(ref sql, rules);
         int first = FirstOfSelect(sql, tokens);
         List<VisibleView> views = first < 0 ? [] : ViewsIn(sql, names);
         if (first < 0 || (!isNamed && views.Count == 0) || CallsTableMain(sql, tokens))
@@ -134,11 +134,11 @@ internal static class VisibleSchema
         foreach (VisibleView view in shown)
         {
             text.Write(Encoding.UTF8.GetBytes($"{separator}{TableShape.Quoted(view.Name)}"));
-            var parts = new SqlTokens();
-            parts.Read(view.Sql);
+            ReadOnlySpan<byte> definition = view.Sql;
+            SqlTokens parts = Tokenize(ref definition, rules);
             text.Write(view.Sql.AsSpan(EndOf(parts[VisibleView.NameAt])..view.Select));
             text.Write("("u8);
-            Write(text, view.Sql, parts, view.Select, hidden, mayUseTable: true);
+            Write(text, definition, parts, view.Select, hidden, mayUseTable: true);
 
             // The view's SQL may end with a comment, hence the newline.
             text.Write("\n)"u8);
@@ -153,6 +153,34 @@ internal static class VisibleSchema
         text.Write(isWith ? ","u8 : " "u8);
         Write(text, sql, tokens, start, hidden, mayReadAll);
         return text.WrittenSpan.ToArray();
+    }
+
+    // Blanks the parentheses of pragma_table_list(), which a common table expression can't have. Offsets don't change.
+    private static SqlTokens Tokenize(ref ReadOnlySpan<byte> sql, SqlRules rules)
+    {
+        var tokens = new SqlTokens();
+        tokens.Read(sql);
+        byte[]? copy = null;
+        for (int i = 0; rules.HidesTablesFromEmptyCall && i < tokens.Count; i++)
+        {
+            if (
+                tokens.Is(sql, i + 1, "("u8)
+                && tokens.Is(sql, i + 2, ")"u8)
+                && OwnNames.Is(SqlTokens.Name(sql, tokens[i]), "pragma_table_list"u8)
+            )
+            {
+                copy ??= sql.ToArray();
+                copy[tokens[i + 1].Start] = copy[tokens[i + 2].Start] = (byte)' ';
+            }
+        }
+
+        if (copy is not null)
+        {
+            sql = copy;
+            tokens.Read(sql);
+        }
+
+        return tokens;
     }
 
     // Returns the index of the token before which common table expressions can be inserted; −1 if this kind of

@@ -12,7 +12,7 @@ internal sealed class StatementCompiler(
 )
 {
     private readonly WriteAuthorizer _authorizer = session.Hooks.Authorizer;
-    private readonly StatementGate _gate = new(session.Connection, session.Errors, session.Rules.HidesOwnTables);
+    private readonly StatementGate _gate = new(session.Connection, session.Errors, session.Rules);
 
     /// <summary>Prepares a cached statement for another run.</summary>
     /// <returns>False if the cost causes the request to be rejected.</returns>

@@ -165,7 +165,12 @@ internal static class RuleSets
     };
 
     /// <summary>The rule set of version 0.5.0. This set is unreleased and can still change.</summary>
-    internal static readonly SqlRules Sixth = Fifth with { Number = 6, ReleasedAs = null };
+    internal static readonly SqlRules Sixth = Fifth with
+    {
+        Number = 6,
+        HidesTablesFromEmptyCall = true,
+        ReleasedAs = null,
+    };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
     internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth];

@@ -395,6 +395,9 @@ internal sealed record SqlRules
     /// <summary>A command can change a <see cref="ClusterSetting"/>.</summary>
     public bool HasClusterSettings { get; init; }
 
+    /// <summary><see cref="HidesOwnTables"/> also applies to <c>pragma_table_list()</c> with parentheses.</summary>
+    public bool HidesTablesFromEmptyCall { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

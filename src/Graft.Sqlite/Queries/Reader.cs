@@ -37,7 +37,7 @@ internal sealed class Reader : IDisposable
         Functions = new MeteredFunctions(connection, functions, SqlErrors.Standard, isQuery: true, marksSubtypes: true);
         Worker = new SqliteWorker("SQLite reader", inline) { SharedThreads = QueryThreads.Shared };
         Answer = new SqlAnswerWriter();
-        Gate = new StatementGate(connection, SqlErrors.Standard, hidesOwnTables: true);
+        Gate = new StatementGate(connection, SqlErrors.Standard, RuleSets.Newest);
         try
         {
             SchemaTable.Register(connection);
