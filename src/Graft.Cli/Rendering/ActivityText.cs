@@ -74,7 +74,9 @@ internal static class ActivityText
             Field(entry, "id"),
             Field(entry, "node"),
             Field(entry, "kind"),
-            Field(entry, "user"),
+            entry.TryGetProperty("application", out JsonElement name) && name.GetString() is { Length: > 0 } application
+                ? $"{Field(entry, "user")} ({application})"
+                : Field(entry, "user"),
             Durations.Roughly(TimeSpan.FromSeconds(entry.GetProperty("age").GetDouble())),
             Field(entry, "state"),
             start.Length < sql.Length ? $"{start}..." : sql,

@@ -174,6 +174,7 @@ internal sealed class ActivityApi
             ["node"] = _cluster.Node.Name ?? _cluster.Node.Id.ToString(),
             ["kind"] = ActivityHealth.NameOf(activity.Kind),
             ["user"] = activity.User,
+            ["application"] = activity.Application,
             ["state"] = activity.State,
             ["age"] = Math.Round(activity.Age.TotalSeconds, 3),
             ["blocking"] = Math.Round(activity.BlockingTime.TotalSeconds, 3),

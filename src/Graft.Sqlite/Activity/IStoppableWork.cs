@@ -11,6 +11,10 @@ internal interface IStoppableWork
     /// <inheritdoc cref="SqlActivity.User"/>
     string User { get; }
 
+    /// <inheritdoc cref="SqlActivity.Application"/>
+    /// <exception cref="SqlFormatException">The request is malformed.</exception>
+    string Application => "";
+
     /// <inheritdoc cref="SqlActivity.Sql"/>
     /// <exception cref="SqlFormatException">The request is malformed.</exception>
     string Sql { get; }

@@ -14,6 +14,9 @@ public sealed class SqlActivity
     /// <summary>Gets the name of the user; empty if it is unknown.</summary>
     public string User { get; internal init; } = "";
 
+    /// <summary>Gets the client's <c>Application Name</c>; empty if it has sent none.</summary>
+    public string Application { get; internal init; } = "";
+
     /// <summary>Gets the time since the work began.</summary>
     public TimeSpan Age { get; internal init; }
 

@@ -122,20 +122,21 @@ internal sealed class TrackedWork(ActivityMonitor monitor, IStoppableWork work, 
                     Age = time.GetElapsedTime(_began),
                     BlockingTime = _blockingTime,
                     BlocksWrites = work.Kind == SqlActivityKind.Write || _blockingAt is not null,
-                    Sql = includesSql ? ReadSql() : "",
+                    Application = includesSql ? Read(() => work.Application) : "",
+                    Sql = includesSql ? Read(() => work.Sql) : "",
                     State = _reason is null ? work.State : "stopping",
                 };
         }
     }
 
-    private string ReadSql()
+    private static string Read(Func<string> decode)
     {
         try
         {
-            string sql = work.Sql;
-            return sql.Length <= SqlLengthMax
-                ? sql
-                : $"{sql[..(SqlLengthMax - (char.IsLowSurrogate(sql[SqlLengthMax]) ? 1 : 0))]}…";
+            string text = decode();
+            return text.Length <= SqlLengthMax
+                ? text
+                : $"{text[..(SqlLengthMax - (char.IsLowSurrogate(text[SqlLengthMax]) ? 1 : 0))]}…";
         }
         catch (SqlFormatException)
         {

@@ -23,6 +23,14 @@ internal sealed class RunningWrite(ActivityMonitor monitor, WriterSession sessio
         }
     }
 
+    public string Application =>
+        SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) switch
+        {
+            SqlCommandKind.Statements => ApplicationParameter.Read(body),
+            SqlCommandKind.Transaction => CallsOf(body).Select(ApplicationParameter.Read).FirstOrDefault(""),
+            _ => "",
+        };
+
     public string Sql =>
         SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) switch
         {
@@ -40,11 +48,9 @@ internal sealed class RunningWrite(ActivityMonitor monitor, WriterSession sessio
     private static string SqlOfCommit(ReadOnlyMemory<byte> body)
     {
         const int CallsMax = 50;
-        IEnumerable<string> calls = TransactionCodec
-            .Read(body, out _)
-            .Where(static call => !call.Body.IsEmpty)
-            .Take(CallsMax)
-            .Select(static call => TrackedWork.SqlOf(call.Body));
-        return string.Join("; ", calls.Prepend("BEGIN"));
+        return string.Join("; ", CallsOf(body).Take(CallsMax).Select(TrackedWork.SqlOf).Prepend("BEGIN"));
     }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> CallsOf(ReadOnlyMemory<byte> commit) =>
+        TransactionCodec.Read(commit, out _).Select(static call => call.Body).Where(static body => !body.IsEmpty);
 }

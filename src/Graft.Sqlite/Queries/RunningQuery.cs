@@ -7,6 +7,8 @@ internal sealed class RunningQuery(ReaderQuery query, CancellationTokenSource st
 
     public string User => query.User ?? query.Asker.User;
 
+    public string Application => ApplicationParameter.Read(new SqlItemReader(new SqlByteReader(query.Items)));
+
     public string Sql => TrackedWork.SqlOf(new SqlItemReader(new SqlByteReader(query.Items)));
 
     public void Interrupt(SqlFailure reason) => stop.Cancel();

@@ -3,6 +3,7 @@ namespace Graft.Sqlite;
 /// <summary>An open transaction, for the <see cref="ActivityMonitor"/>.</summary>
 internal sealed class RunningTransaction(TransactionManager manager, OpenTransaction transaction) : IStoppableWork
 {
+    private volatile byte[]? _firstCall;
     private volatile byte[]? _call;
     private volatile bool _isRunning;
 
@@ -10,6 +11,8 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
 
     public string User =>
         transaction.Options.User ?? transaction.Options.Asker?.User ?? transaction.Options.Sender?.User ?? "";
+
+    public string Application => _firstCall is { } call ? ApplicationParameter.Read(call.AsMemory()) : "";
 
     public string Sql => _call is { } call ? TrackedWork.SqlOf(call.AsMemory()) : "";
 
@@ -38,6 +41,7 @@ internal sealed class RunningTransaction(TransactionManager manager, OpenTransac
     /// <summary>Runs an encoded call. Call this on the call's thread, so that waiting for one doesn't count.</summary>
     internal void Run(byte[]? call, Action run)
     {
+        _firstCall ??= call;
         (_call, _isRunning) = (call ?? _call, true);
         try
         {

@@ -10,7 +10,8 @@ import { isReadOnly } from '../core/live.js';
 
 /**
  * @typedef {{ id: string, node: string, kind: string, user: string, state: string, age: number, blocking: number,
- *   sql: string | null }} Work Times are in seconds. The SQL is null if the user may neither see nor cancel the work.
+ *   application?: string, sql: string | null }} Work
+ * Times are in seconds. The SQL is null if the user may neither see nor cancel the work.
  */
 
 /** @type {import('../core/page.js').Create} */
@@ -42,6 +43,7 @@ export default function activity(page) {
         { name: 'Node', cell: work => work.node },
         { name: 'Kind', cell: work => work.kind },
         { name: 'User', cell: work => work.user },
+        { name: 'Application', cell: work => work.application ?? '' },
         { name: 'State', cell: work => work.state },
         { name: 'Age', isNumber: true, cell: work => span(work.age) },
         { name: 'Blocking', isNumber: true, cell: work => (work.blocking > 0 ? span(work.blocking) : '') },
