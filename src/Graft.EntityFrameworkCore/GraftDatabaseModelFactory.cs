@@ -21,13 +21,15 @@ internal sealed class GraftDatabaseModelFactory(
     IRelationalTypeMappingSource types
 ) : SqliteDatabaseModelFactory(logger, types)
 {
-    // Skip shadow tables, which are created along with their virtual table.
+    // Skip shadow tables, which are created along with their virtual table. A model can't describe an index on an
+    // expression, and a vector index is one.
     private const string ListSchema = """
         SELECT "sql" FROM "sqlite_master" AS "item"
         WHERE "sql" IS NOT NULL AND "name" NOT LIKE '~_graft~_%' ESCAPE '~' AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~'
             AND "name" <> '__EFMigrationsLock'
             AND "type" IN ('table', 'view', 'index')
             AND "tbl_name" NOT IN (SELECT "name" FROM temp.pragma_table_list WHERE "type" = 'shadow')
+            AND NOT EXISTS (SELECT 1 FROM temp.pragma_index_info("item"."name") AS "key" WHERE "key"."name" IS NULL)
         ORDER BY "type" = 'table' DESC, "type" = 'index' DESC, "item"."rowid";
         """;
 

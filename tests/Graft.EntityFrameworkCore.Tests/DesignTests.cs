@@ -23,6 +23,14 @@ public sealed class DesignTests(SharedServer server)
         shop.Add(new Customer { Name = "ann", Orders = { order } });
         shop.SaveChanges();
         shop.Database.ExecuteSql($"CREATE TABLE sorted (name TEXT COLLATE NOCASE, half REAL AS (length(name)))");
+        shop.Database.ExecuteSql(
+            $"""
+            CREATE TABLE embedded (id INTEGER PRIMARY KEY, name TEXT, embedding F32_BLOB(3));
+            CREATE INDEX by_vector ON embedded (libsql_vector_idx(embedding));
+            CREATE UNIQUE INDEX by_expression ON embedded (id, lower(name));
+            CREATE INDEX by_name ON embedded (name);
+            """
+        );
         using ServiceProvider services = (ServiceProvider)Builder.Build("Graft.EntityFrameworkCore");
         using IServiceScope scope = services.CreateScope();
 
@@ -37,6 +45,8 @@ public sealed class DesignTests(SharedServer server)
 
         Assert.Contains($"UseGraft(\"{server.ConnectionString}\")", model.ContextFile.Code, StringComparison.Ordinal);
         Assert.Contains("UseCollation(\"NOCASE\")", model.ContextFile.Code, StringComparison.Ordinal);
+        Assert.Contains("by_name", model.ContextFile.Code, StringComparison.Ordinal);
+        Assert.DoesNotContain("by_expression", model.ContextFile.Code, StringComparison.Ordinal);
         string orders = Assert.Single(model.AdditionalFiles, static file => file.Path == "Order.cs").Code;
         Assert.Contains("public decimal Total", orders, StringComparison.Ordinal);
         Assert.Contains("public DateTime Placed", orders, StringComparison.Ordinal);
