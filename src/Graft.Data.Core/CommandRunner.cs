@@ -52,7 +52,7 @@ internal sealed class CommandRunner
                     throw;
                 }
 
-                return _reader = connection.Track(new GraftDataReader(connection, cursor, reader =>
+                return _reader = connection.Track(new GraftDataReader(connection, cursor, behavior, reader =>
                     {
                         _reader = null;
                         connection.Forget(reader);

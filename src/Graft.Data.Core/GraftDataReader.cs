@@ -15,10 +15,20 @@ public sealed class GraftDataReader : DbDataReader
     private readonly GraftConnection _connection;
     private readonly ResultCursor _cursor;
     private readonly Func<GraftDataReader, Task> _closed;
+    private readonly CommandBehavior _behavior;
     private int? _recordsAffected;
 
-    internal GraftDataReader(GraftConnection connection, ResultCursor cursor, Func<GraftDataReader, Task> closed) =>
-        (_connection, _cursor, _closed) = (connection, cursor, closed);
+    internal GraftDataReader(
+        GraftConnection connection,
+        ResultCursor cursor,
+        CommandBehavior behavior,
+        Func<GraftDataReader, Task> closed
+    ) => (_connection, _cursor, _behavior, _closed) = (connection, cursor, behavior, closed);
+
+    /// <summary>
+    /// Whether <see cref="GetFieldType"/> describes the whole column, as a data adapter assumes, instead of one value.
+    /// </summary>
+    internal bool ReportsColumnTypes { get; set; }
 
     /// <inheritdoc/>
     public override int Depth => 0;
@@ -109,7 +119,8 @@ public sealed class GraftDataReader : DbDataReader
     [return: DynamicallyAccessedMembers(
         DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
     )]
-    public override Type GetFieldType(int ordinal) => Rows().GetFieldType(ordinal);
+    public override Type GetFieldType(int ordinal) =>
+        ReportsColumnTypes ? ResultRows.TypeOf(Profile().CommonKind(ordinal)) : Rows().GetFieldType(ordinal);
 
     /// <inheritdoc/>
     public override bool IsDBNull(int ordinal) => Rows().IsDBNull(ordinal);
@@ -198,7 +209,15 @@ public sealed class GraftDataReader : DbDataReader
     /// <summary>
     /// Returns metadata about the result's columns. This method queries the cluster for the source tables.
     /// </summary>
-    public override DataTable GetSchemaTable() => SchemaTable.Of(_connection, Rows());
+    /// <remarks>
+    /// Each column's type can represent all of its values. To find that type, the method buffers up to about 64 MiB of
+    /// the result, unless the command ran with <see cref="CommandBehavior.SchemaOnly"/>.
+    /// </remarks>
+    public override DataTable GetSchemaTable()
+    {
+        ResultRows rows = Rows();
+        return SchemaTable.Of(_connection, _cursor.Sql, rows, Profile(), _behavior);
+    }
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
@@ -213,6 +232,11 @@ public sealed class GraftDataReader : DbDataReader
 
     /// <summary>Cancels the wait for more rows. Called from another thread.</summary>
     internal void Cancel() => _cursor.Cancel();
+
+    private ResultProfile Profile() =>
+        Rows().Profile ??= SyncOverAsync.Wait(() =>
+            _cursor.ProfileAsync(readsAhead: !_behavior.HasFlag(CommandBehavior.SchemaOnly))
+        );
 
     // Never report cancellation for a command that has taken effect.
     private bool IsCancelled(CancellationToken cancellation) =>

@@ -30,8 +30,14 @@ internal static class SchemaTable
         (SchemaTableColumn.IsLong, typeof(bool)),
     ];
 
-    /// <summary>Builds the schema table, querying the cluster for the columns' source tables.</summary>
-    internal static DataTable Of(GraftConnection connection, ResultRows rows)
+    /// <summary>Builds the schema table, querying the cluster for the definitions of the source tables.</summary>
+    internal static DataTable Of(
+        GraftConnection connection,
+        string sql,
+        ResultRows rows,
+        ResultProfile profile,
+        CommandBehavior behavior
+    )
     {
         var table = new DataTable("SchemaTable");
         foreach ((string name, Type type) in Fields)
@@ -39,131 +45,114 @@ internal static class SchemaTable
             table.Columns.Add(name, type);
         }
 
-        var known = new Dictionary<string, IReadOnlyDictionary<string, TableColumn>>(StringComparer.OrdinalIgnoreCase);
-        for (int ordinal = 0; ordinal < rows.FieldCount; ordinal++)
+        SelectShape? shape = rows.Columns.Any(static column => column.Table.Length > 0) ? SelectShape.Parse(sql) : null;
+        Dictionary<string, List<TableColumn>> tables = ReadTables(connection, shape);
+        var sources = new TableColumn?[rows.FieldCount];
+        for (int ordinal = 0; ordinal < sources.Length; ordinal++)
         {
-            SqlColumn column = rows.Columns[ordinal];
-            TableColumn? source = null;
-            if (column.Table.Length > 0)
+            if (
+                tables.TryGetValue(NameText.Fold(rows.Columns[ordinal].Table), out List<TableColumn>? columns)
+                && shape!.SourceOf(rows.Columns, ordinal) is { } name
+            )
             {
-                if (!known.TryGetValue(column.Table, out IReadOnlyDictionary<string, TableColumn>? columns))
-                {
-                    known[column.Table] = columns = Read(connection, column.Table);
-                }
-
-                source = columns.GetValueOrDefault(column.Name);
+                sources[ordinal] = Find(columns, NameText.Fold(name));
             }
 
-            table.Rows.Add(Describe(connection, rows, ordinal, source));
+            DataRow row = table.Rows.Add();
+            row[SchemaTableColumn.ColumnOrdinal] = ordinal;
+            row[SchemaTableColumn.DataType] = sources[ordinal] is { IsRowId: true }
+                ? typeof(long)
+                : ResultRows.TypeOf(profile.CommonKind(ordinal));
+            row["DataTypeName"] = rows.GetDataTypeName(ordinal);
+            DescribeSource(row, connection, rows.Columns[ordinal], sources[ordinal]);
         }
 
+        if (shape is { PreservesRows: true } && tables.Count == 1)
+        {
+            AddConstraints(table, tables.Values.Single(), sources, profile, behavior);
+        }
+
+        table.AcceptChanges();
         return table;
     }
 
-    private static object?[] Describe(GraftConnection connection, ResultRows rows, int ordinal, TableColumn? source)
+    // Returns no tables if the query also reads a view, which may rename the columns of any table.
+    private static Dictionary<string, List<TableColumn>> ReadTables(GraftConnection connection, SelectShape? shape)
     {
-        SqlColumn column = rows.Columns[ordinal];
-        bool isOfTable = column.Table.Length > 0;
-        return
-        [
-            rows.GetName(ordinal),
-            ordinal,
-            -1,
-            DBNull.Value,
-            DBNull.Value,
-            source is null ? DBNull.Value : source.IsUnique,
-            source is null ? DBNull.Value : source.IsKey,
-            connection.DataSource,
-            isOfTable ? connection.Database : DBNull.Value,
-            source is null ? DBNull.Value : source.Name,
-            DBNull.Value,
-            isOfTable ? column.Table : DBNull.Value,
-            source?.Type ?? rows.GetFieldType(ordinal),
-            rows.GetDataTypeName(ordinal),
-            source is null
-                ? isOfTable
-                    ? true
-                    : DBNull.Value
-                : !source.IsNotNull,
-            source is null,
-            !isOfTable,
-            source is null ? DBNull.Value : source.IsAutoIncrement,
-            DBNull.Value,
-        ];
-    }
-
-    private static Dictionary<string, TableColumn> Read(GraftConnection connection, string table)
-    {
-        const string Columns = """
-            SELECT c.name, c."notnull", c.pk, c.type,
-                EXISTS (SELECT 1 FROM temp.pragma_index_list($table) AS i WHERE i."unique" AND i.partial = 0
-                    AND (SELECT group_concat(x.name, char(0)) FROM temp.pragma_index_info(i.name) AS x) = c.name),
-                (SELECT count(*) FROM temp.pragma_table_xinfo($table) AS k WHERE k.pk > 0),
-                (SELECT sql LIKE '%AUTOINCREMENT%' FROM sqlite_master WHERE name = $table AND type = 'table')
-            FROM temp.pragma_table_xinfo($table) AS c
-            """;
-        var columns = new Dictionary<string, TableColumn>(StringComparer.OrdinalIgnoreCase);
-        using GraftCommand command = connection.CreateCommand();
-        command.CommandText = Columns;
-        command.Parameters.AddWithValue("$table", table);
-        using (GraftDataReader reader = command.ExecuteReader())
+        var tables = new Dictionary<string, List<TableColumn>>(StringComparer.Ordinal);
+        foreach (
+            string name in (shape?.Tables ?? [])
+                .Select(static name => NameText.Fold(name))
+                .Distinct(StringComparer.Ordinal)
+        )
         {
-            while (reader.Read())
+            tables[name] = TableColumn.Read(connection, name);
+            if (tables[name].Count == 0)
             {
-                bool isKey = reader.GetInt64(2) > 0;
-                bool isRowId =
-                    isKey
-                    && reader.GetInt64(5) == 1
-                    && reader.GetString(3).Equals("INTEGER", StringComparison.OrdinalIgnoreCase);
-                columns[reader.GetString(0)] = new TableColumn(
-                    reader.GetString(0),
-                    reader.GetString(3),
-                    reader.GetBoolean(1),
-                    isKey,
-                    reader.GetBoolean(4),
-                    isRowId && !reader.IsDBNull(6) && reader.GetBoolean(6)
-                );
+                tables.Clear();
+                break;
             }
         }
 
-        foreach (TableColumn column in columns.Values)
+        return tables;
+    }
+
+    private static TableColumn? Find(List<TableColumn> columns, string name) =>
+        columns.Find(column => NameText.Fold(column.Name) == name)
+        ?? columns.Find(column => column.IsRowId && name is "rowid" or "oid" or "_rowid_");
+
+    private static void DescribeSource(DataRow row, GraftConnection connection, SqlColumn column, TableColumn? source)
+    {
+        row[SchemaTableColumn.ColumnName] = column.Name;
+        row[SchemaTableColumn.ColumnSize] = -1;
+        row[SchemaTableOptionalColumn.BaseServerName] = connection.DataSource;
+        row[SchemaTableColumn.IsExpression] = column.Table.Length == 0 || source is { IsGenerated: true };
+        if (column.Table.Length == 0)
         {
-            column.Type = MostCommonType(connection, table, column);
+            row[SchemaTableColumn.IsAliased] = true;
+            return;
         }
 
-        return columns;
-    }
-
-    // A SQLite column can hold values of any type.
-    private static Type MostCommonType(GraftConnection connection, string table, TableColumn column)
-    {
-        string type = $"typeof({Quote(column.Name)})";
-        using GraftCommand command = connection.CreateCommand();
-        command.CommandText =
-            $"SELECT {type} FROM {Quote(table)} WHERE {type} <> 'null' GROUP BY {type} ORDER BY count(*) DESC LIMIT 1";
-        return (string?)command.ExecuteScalar() switch
+        row[SchemaTableOptionalColumn.BaseCatalogName] = connection.Database;
+        row[SchemaTableColumn.BaseTableName] = column.Table;
+        row[SchemaTableColumn.AllowDBNull] = true;
+        row[SchemaTableColumn.IsKey] = false;
+        row[SchemaTableColumn.IsUnique] = false;
+        row[SchemaTableOptionalColumn.IsAutoIncrement] = false;
+        if (source is not null)
         {
-            "integer" => typeof(long),
-            "real" => typeof(double),
-            "text" => typeof(string),
-            "blob" => typeof(byte[]),
-            _ => ResultRows.TypeOf(
-                column.Declared.Length == 0 ? SqlValueKind.Blob : ResultRows.Affinity(column.Declared)
-            ),
-        };
+            row[SchemaTableColumn.BaseColumnName] = source.Name;
+            row[SchemaTableColumn.IsAliased] = source.Name != column.Name;
+        }
     }
 
-    private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-
-    private sealed record TableColumn(
-        string Name,
-        string Declared,
-        bool IsNotNull,
-        bool IsKey,
-        bool IsUnique,
-        bool IsAutoIncrement
+    // A DataTable enforces these constraints, and silently merges rows whose keys it considers equal.
+    private static void AddConstraints(
+        DataTable table,
+        List<TableColumn> declared,
+        TableColumn?[] sources,
+        ResultProfile profile,
+        CommandBehavior behavior
     )
     {
-        internal Type Type { get; set; } = typeof(byte[]);
+        bool IsDistinct(params int[] ordinals) =>
+            behavior.HasFlag(CommandBehavior.SchemaOnly) || profile.IsDistinct(ordinals);
+        int[] key = [.. declared.Where(static each => each.IsKey).Select(each => Array.IndexOf(sources, each))];
+        bool hasKey = key.Length > 0 && !key.Contains(-1) && (sources[key[0]]!.IsRowId || IsDistinct(key));
+        for (int ordinal = 0; ordinal < sources.Length; ordinal++)
+        {
+            if (sources[ordinal] is not { } source || profile.HasNull(ordinal))
+            {
+                continue;
+            }
+
+            // A new row may leave its rowid NULL, but a DataTable's primary key must not be nullable.
+            bool isRequired = source.IsNotNull || (source.IsRowId && behavior.HasFlag(CommandBehavior.KeyInfo));
+            DataRow row = table.Rows[ordinal];
+            row[SchemaTableColumn.AllowDBNull] = !isRequired;
+            row[SchemaTableColumn.IsKey] = hasKey && key.Contains(ordinal);
+            row[SchemaTableColumn.IsUnique] = source is { IsUnique: true, IsNotNull: true } && IsDistinct(ordinal);
+            row[SchemaTableOptionalColumn.IsAutoIncrement] = source.IsAutoIncrement;
+        }
     }
 }

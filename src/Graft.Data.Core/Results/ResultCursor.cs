@@ -6,6 +6,10 @@ namespace Graft.Data;
 /// <param name="parts">The responses, in order.</param>
 internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
 {
+    // Limits the memory and time that metadata costs a caller who streams a large result.
+    private const long ReadAheadBytesMax = 64 << 20;
+
+    private Queue<SqlAnswer>? _ahead;
     private int _part = -1;
     private int _result;
     private SqlAnswer _chunk = new([], 0, null);
@@ -29,6 +33,32 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
         parts is [{ Statements: [{ Text.Info.Kind: StatementKind.Read }], First.Results: [SqlRows rows], Rest: null }]
             ? rows
             : null;
+
+    /// <summary>The statement of the current result.</summary>
+    internal string Sql => _statement!.Text.Sql;
+
+    /// <summary>Examines the values of the current result, without advancing.</summary>
+    /// <param name="readsAhead">Whether to fetch the result's later chunks, which are kept for the reader.</param>
+    internal async Task<ResultProfile> ProfileAsync(bool readsAhead)
+    {
+        var profile = new ResultProfile(Rows!.Columns);
+        profile.Add(Rows.Chunk);
+        bool mayContinue = readsAhead && _result == _chunk.Results.Count - 1;
+        _ahead ??= new Queue<SqlAnswer>();
+        while (mayContinue && _rest is not null && await FetchAsync(_rest, CancellationToken.None) is { } chunk)
+        {
+            _ahead.Enqueue(chunk);
+            if (chunk.Results is [SqlRows more, ..])
+            {
+                profile.Add(more);
+            }
+
+            profile.IsPartial = profile.Size > ReadAheadBytesMax;
+            mayContinue = chunk.Results is [SqlRows] && !profile.IsPartial;
+        }
+
+        return profile;
+    }
 
     /// <summary>Advances to the next result that has columns.</summary>
     /// <exception cref="GraftSqlException">A statement failed.</exception>
@@ -98,7 +128,7 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        Rows = null;
+        (Rows, _ahead) = (null, null);
         if (_rest is { } rest)
         {
             _rest = null;
@@ -183,16 +213,7 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
             return false;
         }
 
-        SqlAnswer? chunk;
-        try
-        {
-            chunk = await _rest.TakeAsync(HasWritten ? CancellationToken.None : cancellation);
-        }
-        catch (Exception exception) when (FailureMap.CanMap(exception))
-        {
-            throw FailureMap.Of(exception);
-        }
-
+        SqlAnswer? chunk = _ahead is { Count: > 0 } ? _ahead.Dequeue() : await FetchAsync(_rest, cancellation);
         if (chunk is null)
         {
             await _rest.DisposeAsync();
@@ -202,6 +223,18 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
 
         _chunk = chunk;
         return chunk.Refusal is { } refusal ? throw parts[_part].ErrorOf(refusal) : true;
+    }
+
+    private async ValueTask<SqlAnswer?> FetchAsync(RemainingChunks rest, CancellationToken cancellation)
+    {
+        try
+        {
+            return await rest.TakeAsync(HasWritten ? CancellationToken.None : cancellation);
+        }
+        catch (Exception exception) when (FailureMap.CanMap(exception))
+        {
+            throw FailureMap.Of(exception);
+        }
     }
 
     private void Count(SqlResult result)

@@ -27,6 +27,12 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
     /// <summary>The column metadata from the cluster.</summary>
     internal IReadOnlyList<SqlColumn> Columns => _rows.Columns;
 
+    /// <summary>The chunk that is being read.</summary>
+    internal SqlRows Chunk => _rows;
+
+    /// <summary>The result's profile, once metadata has been requested.</summary>
+    internal ResultProfile? Profile { get; set; }
+
     /// <summary>Advances to the next row of the current chunk, if there is one.</summary>
     internal bool MoveNext()
     {
@@ -111,13 +117,14 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
         return TypeOf(_kinds[ordinal] == SqlValueKind.Null ? Affinity(GetDataTypeName(ordinal)) : _kinds[ordinal]);
     }
 
-    /// <summary>Returns the .NET type for a SQLite storage class.</summary>
+    /// <summary>Returns the .NET type for a SQLite storage class, or <see cref="object"/> for null.</summary>
     [return: DynamicallyAccessedMembers(
         DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
     )]
-    internal static Type TypeOf(SqlValueKind kind) =>
+    internal static Type TypeOf(SqlValueKind? kind) =>
         kind switch
         {
+            null => typeof(object),
             SqlValueKind.Integer => typeof(long),
             SqlValueKind.Real => typeof(double),
             SqlValueKind.Text => typeof(string),
