@@ -42,6 +42,9 @@ public sealed class GraftBatch : DbBatch
         }
     }
 
+    /// <summary>The data source that provides a connection for each execution, unless one is set.</summary>
+    internal GraftDataSource? Source { private get; init; }
+
     /// <inheritdoc/>
     protected override DbBatchCommandCollection DbBatchCommands => BatchCommands;
 
@@ -75,16 +78,15 @@ public sealed class GraftBatch : DbBatch
 
     /// <summary>Executes the batch and returns a reader.</summary>
     /// <param name="behavior">
-    /// The behavior flags. Only <see cref="CommandBehavior.CloseConnection"/> has an effect.
+    /// The behavior flags. <c>CloseConnection</c> is supported. <c>KeyInfo</c> and <c>SchemaOnly</c> affect only the
+    /// result's metadata, and the other flags are ignored.
     /// </param>
     /// <returns>A reader for the results.</returns>
     /// <exception cref="GraftSqlException">
     /// A command failed. <see cref="DbException.BatchCommand"/> identifies the command.
     /// </exception>
     public new GraftDataReader ExecuteReader(CommandBehavior behavior = CommandBehavior.Default) =>
-        SyncOverAsync.Wait(() =>
-            WithFailedCommandAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, CancellationToken.None))
-        );
+        SyncOverAsync.Wait(() => ReadAsync(behavior, CancellationToken.None));
 
     /// <summary>Executes the batch and returns a reader.</summary>
     /// <param name="cancellationToken">
@@ -100,7 +102,8 @@ public sealed class GraftBatch : DbBatch
 
     /// <summary>Executes the batch and returns a reader.</summary>
     /// <param name="behavior">
-    /// The behavior flags. Only <see cref="CommandBehavior.CloseConnection"/> has an effect.
+    /// The behavior flags. <c>CloseConnection</c> is supported. <c>KeyInfo</c> and <c>SchemaOnly</c> affect only the
+    /// result's metadata, and the other flags are ignored.
     /// </param>
     /// <param name="cancellationToken">
     /// Cancels the operation. Outside a transaction, a write that has already been sent is still awaited. Within one,
@@ -113,27 +116,23 @@ public sealed class GraftBatch : DbBatch
     public new Task<GraftDataReader> ExecuteReaderAsync(
         CommandBehavior behavior,
         CancellationToken cancellationToken = default
-    ) => WithFailedCommandAsync(_runner.ReadAsync(Work(nameof(ExecuteReader)), behavior, cancellationToken));
+    ) => ReadAsync(behavior, cancellationToken);
 
     /// <inheritdoc/>
     public override int ExecuteNonQuery() =>
-        SyncOverAsync.Wait(() =>
-            WithFailedCommandAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), CancellationToken.None))
-        );
+        SyncOverAsync.Wait(() => RunAsync(_runner.RunAsync, nameof(ExecuteNonQuery), CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<int> ExecuteNonQueryAsync(CancellationToken cancellationToken = default) =>
-        WithFailedCommandAsync(_runner.RunAsync(Work(nameof(ExecuteNonQuery)), cancellationToken));
+        RunAsync(_runner.RunAsync, nameof(ExecuteNonQuery), cancellationToken);
 
     /// <inheritdoc/>
     public override object? ExecuteScalar() =>
-        SyncOverAsync.Wait(() =>
-            WithFailedCommandAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), CancellationToken.None))
-        );
+        SyncOverAsync.Wait(() => RunAsync(_runner.ReadScalarAsync, nameof(ExecuteScalar), CancellationToken.None));
 
     /// <inheritdoc/>
     public override Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken = default) =>
-        WithFailedCommandAsync(_runner.ReadScalarAsync(Work(nameof(ExecuteScalar)), cancellationToken));
+        RunAsync(_runner.ReadScalarAsync, nameof(ExecuteScalar), cancellationToken);
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -158,22 +157,43 @@ public sealed class GraftBatch : DbBatch
         return await ExecuteReaderAsync(behavior, cancellationToken);
     }
 
-    private CommandWork Work(string operation) => new(Connection, Transaction, Timeout, Bind, operation);
-
     private BoundStatement[] Bind() =>
         [.. Enumerable.Range(0, BatchCommands.Count).SelectMany(at => BatchCommands[at].Bind(at))];
 
-    private Task<T> WithFailedCommandAsync<T>(Task<T> running) =>
-        SyncOverAsync.RunAsync(async () =>
+    private Task<GraftDataReader> ReadAsync(CommandBehavior behavior, CancellationToken cancellation)
+    {
+        behavior |= Connection is null ? CommandBehavior.CloseConnection : CommandBehavior.Default;
+        return RunAsync((work, token) => _runner.ReadAsync(work, behavior, token), nameof(ExecuteReader), cancellation);
+    }
+
+    private async Task<T> RunAsync<T>(
+        Func<CommandWork, CancellationToken, Task<T>> run,
+        string operation,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        GraftConnection? own =
+            Connection is null && Source is not null ? await Source.OpenConnectionAsync(cancellation) : null;
+        try
         {
-            try
-            {
-                return await running;
-            }
-            catch (GraftSqlException failed) when (failed.StatementIndex is not null)
-            {
-                failed.FailedCommand = BatchCommands[failed.CommandIndex];
-                throw;
-            }
-        });
+            T result = await run(
+                new CommandWork(Connection ?? own, Transaction, Timeout, Bind, operation),
+                cancellation
+            );
+
+            // A reader closes the connection itself.
+            own = result is GraftDataReader ? null : own;
+            return result;
+        }
+        catch (GraftSqlException failed) when (failed.StatementIndex is not null)
+        {
+            failed.FailedCommand = BatchCommands[failed.CommandIndex];
+            throw;
+        }
+        finally
+        {
+            await (own?.CloseAsync() ?? Task.CompletedTask);
+        }
+    }
 }

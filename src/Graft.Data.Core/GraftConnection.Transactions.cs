@@ -89,6 +89,19 @@ public sealed partial class GraftConnection
         );
     }
 
+    /// <summary>Makes the connection's commands part of a transaction, which commits in a single phase.</summary>
+    /// <param name="transaction">The transaction, or null to detach from one that has ended.</param>
+    /// <exception cref="InvalidOperationException">The connection isn't open or has another transaction.</exception>
+    /// <exception cref="NotSupportedException">The transaction would become distributed.</exception>
+    public override void EnlistTransaction(System.Transactions.Transaction? transaction) =>
+        SyncOverAsync.Wait(() =>
+            Turns.RunAsync(() =>
+            {
+                _enlistment.Enlist(transaction, OpenSession(), Session.TimeoutOf(DefaultTimeout));
+                return Task.CompletedTask;
+            })
+        );
+
     /// <inheritdoc/>
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
         BeginTransaction(isolationLevel);
@@ -145,7 +158,7 @@ public sealed partial class GraftConnection
             try
             {
                 await (
-                    isCommit ? session.CommitAsync(Session.TimeoutOf(DefaultTimeout))
+                    isCommit ? Telemetry.CommitAsync(session, Session.TimeoutOf(DefaultTimeout))
                     : session.IsInTransaction ? session.RollbackAsync()
                     : Task.CompletedTask
                 );
@@ -175,6 +188,21 @@ public sealed partial class GraftConnection
             }
         });
 
+    private async ValueTask<Session> StartSessionAsync(Cluster cluster, System.Transactions.Transaction? ambient)
+    {
+        try
+        {
+            var session = new Session(cluster, _memory);
+            _enlistment.Enlist(ambient, session, Session.TimeoutOf(DefaultTimeout));
+            return session;
+        }
+        catch
+        {
+            await cluster.LeaveAsync();
+            throw;
+        }
+    }
+
     private void Complete(GraftTransaction transaction)
     {
         transaction.Complete();
@@ -187,6 +215,14 @@ public sealed partial class GraftConnection
         if (_transaction is not null)
         {
             throw new InvalidOperationException("GraftConnection does not support nested transactions.");
+        }
+
+        if (_enlistment.Current is not null)
+        {
+            throw new InvalidOperationException(
+                "The connection can't begin a transaction while it is enlisted in one. Use the TransactionScope alone, "
+                    + "or open the connection outside the scope."
+            );
         }
 
         if (level == IsolationLevel.Chaos)

@@ -105,6 +105,10 @@ public sealed class GraftDataSource : DbDataSource
     protected override DbConnection CreateDbConnection() => CreateConnection();
 
     /// <inheritdoc/>
+    protected override DbBatch CreateDbBatch() =>
+        new GraftBatch { Source = this, Timeout = new GraftConnectionStringBuilder(ConnectionString).DefaultTimeout };
+
+    /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
         if (disposing)

@@ -33,4 +33,10 @@ public sealed class GraftProviderFactory : DbProviderFactory
 
     /// <inheritdoc/>
     public override DbDataSource CreateDataSource(string connectionString) => new GraftDataSource(connectionString);
+
+    /// <inheritdoc/>
+    public override DbDataAdapter CreateDataAdapter() => new GraftDataAdapter();
+
+    /// <inheritdoc/>
+    public override DbCommandBuilder CreateCommandBuilder() => new GraftCommandBuilder();
 }

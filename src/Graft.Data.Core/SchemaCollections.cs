@@ -113,6 +113,7 @@ internal static class SchemaCollections
         return collection is not null ? Read(connection, collection, specified)
             : Is(DbMetaDataCollectionNames.MetaDataCollections) ? Collections()
             : Is(DbMetaDataCollectionNames.Restrictions) ? Restrictions()
+            : Is(DbMetaDataCollectionNames.DataSourceInformation) ? DataSourceInformation(connection)
             : Is(DbMetaDataCollectionNames.ReservedWords) ? ReservedWords()
             : throw new ArgumentException($"The requested collection '{name}' is not defined.", nameof(name));
     }
@@ -155,6 +156,7 @@ internal static class SchemaCollections
         table.Rows.Add(DbMetaDataCollectionNames.MetaDataCollections, 0, 0);
         table.Rows.Add(DbMetaDataCollectionNames.ReservedWords, 0, 0);
         table.Rows.Add(DbMetaDataCollectionNames.Restrictions, 0, 0);
+        table.Rows.Add(DbMetaDataCollectionNames.DataSourceInformation, 0, 0);
         foreach (Collection each in All)
         {
             table.Rows.Add(each.Name, each.Restrictions.Length, each.Restrictions.Length);
@@ -179,6 +181,21 @@ internal static class SchemaCollections
             }
         }
 
+        return table;
+    }
+
+    // DbCommandBuilder needs these values to name parameters after columns.
+    private static DataTable DataSourceInformation(GraftConnection connection)
+    {
+        DataTable table = NewTable(
+            DbMetaDataCollectionNames.DataSourceInformation,
+            (DbMetaDataColumnNames.DataSourceProductName, typeof(string)),
+            (DbMetaDataColumnNames.DataSourceProductVersion, typeof(string)),
+            (DbMetaDataColumnNames.ParameterMarkerFormat, typeof(string)),
+            (DbMetaDataColumnNames.ParameterNamePattern, typeof(string)),
+            (DbMetaDataColumnNames.ParameterNameMaxLength, typeof(int))
+        );
+        table.Rows.Add("SQLite", connection.ServerVersion, "{0}", @"^\w+$", 255);
         return table;
     }
 

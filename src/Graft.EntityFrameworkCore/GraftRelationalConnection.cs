@@ -14,6 +14,10 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     // The factory that created the current connection.
     private Func<DbConnection>? _source;
 
+    /// <inheritdoc/>
+    protected override bool SupportsAmbientTransactions =>
+        new GraftConnectionStringBuilder(DbConnection.ConnectionString).Enlist;
+
     /// <summary>
     /// Creates a second connection to the same cluster, for work that must be independent of the context's transaction.
     /// </summary>

@@ -17,12 +17,15 @@ internal static class BlockedPoolProcess
         typeof(ConnectionMemoryTests),
         typeof(ConnectionTests),
         typeof(DapperTests),
+        typeof(DataTableTests),
         typeof(EmptyTextTests),
         typeof(GetterTests),
         typeof(PagedResultTests),
         typeof(ParameterTests),
+        typeof(ProviderFeatureTests),
         typeof(SchemaTests),
         typeof(TransactionEndTests),
+        typeof(TransactionScopeTests),
         typeof(VectorTests),
     ];
 

@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 
 namespace Graft.EntityFrameworkCore.Tests;
@@ -79,5 +80,16 @@ public sealed class QueryTests(SharedServer server)
 
         Assert.Equal(1, await past.CountAsync(Cancellation));
         Assert.DoesNotContain("localtime", past.ToQueryString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Raw_SQL_accepts_a_SqliteParameter()
+    {
+        using Shop shop = server.CreateShop();
+        var name = new SqliteParameter("@name", "ann");
+
+        shop.Database.ExecuteSqlRaw("INSERT INTO Customers (Name, Version) VALUES (@name, 7)", name);
+
+        Assert.Equal(7, shop.Customers.FromSqlRaw("SELECT * FROM Customers WHERE Name = @name", name).Single().Version);
     }
 }

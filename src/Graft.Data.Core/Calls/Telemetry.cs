@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
+using Graft.Client;
 using Graft.Network;
 using Graft.Sqlite;
 
@@ -31,22 +32,40 @@ internal static class Telemetry
         }
     );
 
-    /// <summary>Whether there are listeners.</summary>
-    internal static bool IsEnabled => Source.HasListeners() || Duration.Enabled;
+    private static readonly BoundStatement[] Commit = BoundStatement.BindAll(StatementText.Split("COMMIT"), null);
 
-    /// <summary>Runs a command, and records an activity and the duration.</summary>
-    internal static async ValueTask<AnswerPart[]> ExecuteAsync(
+    private static bool IsEnabled => Source.HasListeners() || Duration.Enabled;
+
+    /// <summary>Runs a command, and records an activity and the duration if there are listeners.</summary>
+    internal static ValueTask<AnswerPart[]> ExecuteAsync(
         Session session,
         BoundStatement[] statements,
         bool isAtomic,
         TimeSpan timeout,
-        NodeAddress server,
+        CancellationToken cancellation
+    ) =>
+        IsEnabled
+            ? ObserveAsync(session, statements, isAtomic, timeout, cancellation)
+            : session.ExecuteAsync(statements, isAtomic, timeout, cancellation);
+
+    /// <summary>Commits the session's transaction, and records the commit like a <c>COMMIT</c> command.</summary>
+    internal static Task CommitAsync(Session session, TimeSpan timeout) =>
+        IsEnabled
+            ? ObserveAsync(session, Commit, isAtomic: false, timeout, CancellationToken.None).AsTask()
+            : session.CommitAsync(timeout);
+
+    private static async ValueTask<AnswerPart[]> ObserveAsync(
+        Session session,
+        BoundStatement[] statements,
+        bool isAtomic,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
+        RespondingNode responder = RespondingNode.Observe();
         string summary = Summary(statements);
         using Activity? activity = StartActivity(summary);
-        Describe(activity, statements, summary, server);
+        Describe(activity, statements, summary);
         long began = Stopwatch.GetTimestamp();
         string? error = null;
         try
@@ -60,6 +79,9 @@ internal static class Telemetry
         finally
         {
             BlockedCaller.Leave();
+            NodeAddress server = responder.Address ?? session.Server ?? session.Cluster.Settings.Addresses[0];
+            session.Server = server;
+            activity?.SetTag("server.address", server.Host).SetTag("server.port", server.Port);
             var tags = new TagList
             {
                 { "db.system.name", System },
@@ -99,7 +121,7 @@ internal static class Telemetry
         return true;
     }
 
-    private static void Describe(Activity? activity, BoundStatement[] statements, string summary, NodeAddress server)
+    private static void Describe(Activity? activity, BoundStatement[] statements, string summary)
     {
         if (activity is not { IsAllDataRequested: true })
         {
@@ -112,8 +134,6 @@ internal static class Telemetry
             "db.query.text",
             string.Join("; ", statements.Select(static each => WithoutValues(each.Text.Sql)))
         );
-        activity.SetTag("server.address", server.Host);
-        activity.SetTag("server.port", server.Port);
         if (statements is [var only])
         {
             activity.SetTag("db.operation.name", only.Text.Info.Keyword);

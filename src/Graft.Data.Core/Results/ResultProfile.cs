@@ -82,7 +82,7 @@ internal sealed class ResultProfile(IReadOnlyList<SqlColumn> columns)
     }
 
     /// <summary>
-    /// Whether a <c>DataTable</c> can tell all rows apart by some columns. Unlike SQLite, it ignores case and trailing
+    /// Whether a <c>DataTable</c> can distinguish all rows by some columns. Unlike SQLite, it ignores case and trailing
     /// spaces, and treats NULLs as equal (<c>DataTable.Compare</c>).
     /// </summary>
     internal bool IsDistinct(params int[] ordinals)

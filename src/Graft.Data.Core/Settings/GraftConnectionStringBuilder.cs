@@ -26,14 +26,39 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     public GraftConnectionStringBuilder(string? connectionString) => ConnectionString = connectionString;
 
     /// <summary>
-    /// Gets or sets the comma-separated node addresses. The default port is 8080. One reachable node is enough, because
-    /// the client discovers the others automatically.
+    /// Gets or sets the comma-separated node addresses. One reachable node is enough, because the client discovers the
+    /// others automatically.
     /// </summary>
     [AllowNull]
     public string Host
     {
         get => Text(Keyword.Host) ?? "";
         set => Set(Keyword.Host, value);
+    }
+
+    /// <summary>Gets or sets the port for addresses in <see cref="Host"/> without one. The default is 8080.</summary>
+    public int Port
+    {
+        get => Value(Keyword.Port) as int? ?? Keyword.DefaultPort;
+        set => Set(Keyword.Port, value.ToString(CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>Gets or sets the name that the cluster's activity list shows, up to its 64th character.</summary>
+    [AllowNull]
+    public string ApplicationName
+    {
+        get => Text(Keyword.ApplicationName) ?? "";
+        set => Set(Keyword.ApplicationName, value);
+    }
+
+    /// <summary>
+    /// Gets or sets whether opening a connection enlists it in the current <c>TransactionScope</c>. The default is
+    /// false.
+    /// </summary>
+    public bool Enlist
+    {
+        get => Value(Keyword.Enlist) is true;
+        set => Set(Keyword.Enlist, value.ToString());
     }
 
     /// <summary>Gets or sets the user name, or empty for none.</summary>
@@ -172,7 +197,7 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     }
 
     /// <summary>The parsed node addresses.</summary>
-    internal IReadOnlyList<NodeAddress> Addresses => Value(Keyword.Host) as List<NodeAddress> ?? [];
+    internal IReadOnlyList<NodeAddress> Addresses => Keyword.ReadHosts(Host, Port) ?? [];
 
     /// <inheritdoc/>
     public override bool ContainsKey(string keyword) => Keyword.Find(keyword) is not null;

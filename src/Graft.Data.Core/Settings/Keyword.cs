@@ -15,7 +15,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
     internal static readonly Keyword Host = new(
         "Host",
         "addresses such as node1:8080,node2:8080",
-        ReadHosts,
+        static text => ReadHosts(text, DefaultPort),
         "Server",
         "Hosts",
         "Servers"
@@ -97,6 +97,14 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         "ClientKey"
     );
 
+    internal static readonly Keyword Port = new("Port", "a number from 1 to 65535", static text =>
+        ReadCount(text) is int port and > 0 and <= ushort.MaxValue ? port : null
+    );
+
+    internal static readonly Keyword ApplicationName = new("Application Name", "a name", ReadText, "ApplicationName");
+
+    internal static readonly Keyword Enlist = new("Enlist", "True or False", ReadSwitch);
+
     /// <summary>All keywords, in connection string order.</summary>
     internal static IReadOnlyList<Keyword> All { get; } =
     [
@@ -114,6 +122,9 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         Certificate,
         Key,
         Pooling,
+        Port,
+        ApplicationName,
+        Enlist,
     ];
 
     private static readonly Dictionary<string, Keyword> ByName = All.SelectMany(static keyword =>
@@ -143,14 +154,16 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         && seconds <= TimeSpan.MaxValue.TotalSeconds / 2
             ? TimeSpan.FromSeconds(seconds)
             : null;
+#pragma warning restore CA1859
 
-    private static object? ReadHosts(string text)
+    /// <summary>Parses addresses, and adds a port to those without one. Returns null for an invalid list.</summary>
+    internal static List<NodeAddress>? ReadHosts(string text, int port)
     {
         var hosts = new List<NodeAddress>();
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             bool hasPort = part.LastIndexOf(':') > part.LastIndexOf(']');
-            string full = hasPort ? part : string.Create(CultureInfo.InvariantCulture, $"{part}:{DefaultPort}");
+            string full = hasPort ? part : string.Create(CultureInfo.InvariantCulture, $"{part}:{port}");
             if (!NodeAddress.TryParse(full, out NodeAddress address, out _) || address.Port == 0)
             {
                 return null;
@@ -161,5 +174,4 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
 
         return hosts.Count > 0 ? hosts : null;
     }
-#pragma warning restore CA1859
 }

@@ -10,6 +10,7 @@ namespace Graft.Data;
 /// <remarks>Values are converted in the same way as by <see cref="SqliteParameter"/>.</remarks>
 public sealed class GraftParameter : DbParameter
 {
+    private readonly SqliteParameter? _wrapped;
     private SqliteType? _type;
     private int? _size;
 
@@ -41,6 +42,12 @@ public sealed class GraftParameter : DbParameter
     public GraftParameter(string? name, SqliteType type, int size, string? sourceColumn)
         : this(name, type, size) => SourceColumn = sourceColumn;
 
+    // Applications change a parameter after adding it to a command, so a copy wouldn't do.
+    internal GraftParameter(SqliteParameter wrapped) => _wrapped = wrapped;
+
+    /// <summary>The object that the application added to the command.</summary>
+    internal DbParameter Original => (DbParameter?)_wrapped ?? this;
+
     /// <summary>Has no effect. Use <see cref="SqliteType"/> to control how the value is stored.</summary>
     public override DbType DbType { get; set; } = DbType.String;
 
@@ -49,8 +56,12 @@ public sealed class GraftParameter : DbParameter
     /// </summary>
     public SqliteType SqliteType
     {
-        get => _type ?? ParameterValue.TypeOf(Value);
-        set => _type = value;
+        get => _wrapped?.SqliteType ?? _type ?? ParameterValue.TypeOf(Value);
+        set
+        {
+            _type = value;
+            _wrapped?.SqliteType = value;
+        }
     }
 
     /// <summary>Gets or sets the direction, which is always <see cref="ParameterDirection.Input"/>.</summary>
@@ -74,15 +85,20 @@ public sealed class GraftParameter : DbParameter
     [AllowNull]
     public override string ParameterName
     {
-        get;
-        set => field = value ?? "";
+        get => _wrapped?.ParameterName ?? field;
+        set
+        {
+            field = value ?? "";
+            _wrapped?.ParameterName = value;
+        }
     } = "";
 
     /// <summary>Gets or sets the number of characters or bytes to truncate the value to, or −1 for no limit.</summary>
     public override int Size
     {
         get =>
-            _size
+            _wrapped?.Size
+            ?? _size
             ?? (
                 Value is string text ? text.Length
                 : Value is byte[] bytes ? bytes.Length
@@ -92,6 +108,7 @@ public sealed class GraftParameter : DbParameter
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(value, -1);
             _size = value;
+            _wrapped?.Size = value;
         }
     }
 
@@ -106,22 +123,43 @@ public sealed class GraftParameter : DbParameter
     /// <inheritdoc/>
     public override bool SourceColumnNullMapping { get; set; }
 
+    /// <inheritdoc/>
+    public override DataRowVersion SourceVersion { get; set; } = DataRowVersion.Default;
+
     /// <summary>
     /// Gets or sets the value. Must be set before execution; use <see cref="DBNull.Value"/> for NULL.
     /// </summary>
-    public override object? Value { get; set; }
+    public override object? Value
+    {
+        get => _wrapped is null ? field : _wrapped.Value;
+        set
+        {
+            field = value;
+            _wrapped?.Value = value;
+        }
+    }
 
     /// <inheritdoc/>
     public override void ResetDbType() => ResetSqliteType();
 
     /// <summary>Resets the type so that it is inferred from the value again.</summary>
-    public void ResetSqliteType() => (DbType, _type) = (DbType.String, null);
+    public void ResetSqliteType()
+    {
+        (DbType, _type) = (DbType.String, null);
+        _wrapped?.ResetSqliteType();
+    }
 
     /// <exception cref="InvalidOperationException">
     /// The value is not set or has no corresponding SQLite type.
     /// </exception>
     internal SqlValue ToSqlValue() =>
-        Value is null
-            ? throw new InvalidOperationException("Value must be set.")
-            : ParameterValue.Convert(Value, _type, _size);
+        Value switch
+        {
+            null => throw new InvalidOperationException("Value must be set."),
+            var value when _wrapped is null => ParameterValue.Convert(value, _type, _size),
+
+            // SqliteParameter reports an unset size as 0 for these values, and can't infer the type of a vector.
+            IFormattable value => ParameterValue.Convert(value, SqliteType, Size == 0 ? null : Size),
+            var value => ParameterValue.Convert(value, null, Size),
+        };
 }

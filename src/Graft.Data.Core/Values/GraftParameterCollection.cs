@@ -4,7 +4,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Graft.Data;
 
-/// <summary>The parameters of a <c>GraftCommand</c>.</summary>
+/// <summary>The parameters of a <c>GraftCommand</c>. Also accepts <see cref="SqliteParameter"/> objects.</summary>
 public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyList<GraftParameter>
 {
     private readonly List<GraftParameter> _parameters = [];
@@ -77,7 +77,7 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
         Add(new GraftParameter(parameterName, value));
 
     /// <inheritdoc/>
-    public override void AddRange(Array values) => AddRange(values.Cast<GraftParameter>());
+    public override void AddRange(Array values) => AddRange(values.Cast<object>().Select(Check));
 
     /// <summary>Adds several parameters.</summary>
     /// <param name="values">The parameters.</param>
@@ -93,15 +93,18 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
     public override bool Contains(string value) => IndexOf(value) >= 0;
 
     /// <inheritdoc/>
-    public override void CopyTo(Array array, int index) => ((ICollection)_parameters).CopyTo(array, index);
+    public override void CopyTo(Array array, int index) => Originals().ToArray().CopyTo(array, index);
 
     /// <inheritdoc/>
-    public override IEnumerator GetEnumerator() => _parameters.GetEnumerator();
+    public override IEnumerator GetEnumerator() => Originals().GetEnumerator();
 
     IEnumerator<GraftParameter> IEnumerable<GraftParameter>.GetEnumerator() => _parameters.GetEnumerator();
 
     /// <inheritdoc/>
-    public override int IndexOf(object value) => _parameters.IndexOf((GraftParameter)value);
+    public override int IndexOf(object value) =>
+        _parameters.FindIndex(parameter =>
+            ReferenceEquals(parameter, value) || parameter.Original == (DbParameter)value
+        );
 
     /// <inheritdoc/>
     public override int IndexOf(string parameterName) =>
@@ -111,7 +114,13 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
     public override void Insert(int index, object value) => _parameters.Insert(index, Check(value));
 
     /// <inheritdoc/>
-    public override void Remove(object value) => _parameters.Remove(Check(value));
+    public override void Remove(object value)
+    {
+        if (IndexOf(Check(value).Original) is >= 0 and var index)
+        {
+            RemoveAt(index);
+        }
+    }
 
     /// <inheritdoc/>
     public override void RemoveAt(int index) => _parameters.RemoveAt(index);
@@ -120,23 +129,24 @@ public sealed class GraftParameterCollection : DbParameterCollection, IReadOnlyL
     public override void RemoveAt(string parameterName) => _parameters.RemoveAt(Find(parameterName));
 
     /// <inheritdoc/>
-    protected override DbParameter GetParameter(int index) => this[index];
+    protected override DbParameter GetParameter(int index) => this[index].Original;
 
     /// <inheritdoc/>
-    protected override DbParameter GetParameter(string parameterName) => this[parameterName];
+    protected override DbParameter GetParameter(string parameterName) => this[parameterName].Original;
 
     /// <inheritdoc/>
-    protected override void SetParameter(int index, DbParameter value) => this[index] = (GraftParameter)value;
+    protected override void SetParameter(int index, DbParameter value) => this[index] = Check(value);
 
     /// <inheritdoc/>
-    protected override void SetParameter(string parameterName, DbParameter value) =>
-        this[parameterName] = (GraftParameter)value;
+    protected override void SetParameter(string parameterName, DbParameter value) => this[parameterName] = Check(value);
 
     private static GraftParameter Check(object? value)
     {
         ArgumentNullException.ThrowIfNull(value);
-        return (GraftParameter)value;
+        return value is SqliteParameter microsoft ? new GraftParameter(microsoft) : (GraftParameter)value;
     }
+
+    private IEnumerable<DbParameter> Originals() => _parameters.Select(static parameter => parameter.Original);
 
     private int Find(string parameterName) =>
         IndexOf(parameterName) is >= 0 and var index

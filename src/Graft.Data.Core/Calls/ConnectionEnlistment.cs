@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Transactions;
+
+namespace Graft.Data;
+
+/// <summary>Tracks the <see cref="Transaction"/> in which a connection is enlisted.</summary>
+internal sealed class ConnectionEnlistment
+{
+    private static readonly ConcurrentDictionary<string, bool> Warned = new(StringComparer.Ordinal);
+
+    private Transaction? _transaction;
+    private EnlistedTransaction? _shared;
+
+    /// <summary>
+    /// The transaction that receives the connection's commands, if any. A failed one keeps rejecting them until the
+    /// application disposes it. Otherwise the rest of a scope that has timed out would commit command by command.
+    /// </summary>
+    internal EnlistedTransaction? Current
+    {
+        get
+        {
+            if (
+                _shared is { Status: not TransactionStatus.Active and var status }
+                && (status == TransactionStatus.Committed || IsDisposed(_transaction!))
+            )
+            {
+                Clear();
+            }
+
+            return _shared;
+        }
+    }
+
+    /// <summary>Returns the transaction for a connection that is opening. Must run on the caller's thread.</summary>
+    internal static Transaction? FindAmbient(GraftConnectionStringBuilder settings)
+    {
+        if (settings.ShouldSerialize(Keyword.Enlist.Name))
+        {
+            return settings.Enlist ? Transaction.Current : null;
+        }
+
+        if (CurrentOrNull() is not null && Warned.TryAdd(settings.ConnectionString, true))
+        {
+            Warn(
+                $"Graft.Data: a connection to {settings.Host} ignores the current TransactionScope, so the scope "
+                    + "can't roll back its writes. Add Enlist=True to the connection string to take part in the "
+                    + "scope, or Enlist=False to turn off this warning."
+            );
+        }
+
+        return null;
+    }
+
+    /// <summary>Enlists in a transaction. Null only detaches from a transaction that has ended.</summary>
+    internal void Enlist(Transaction? transaction, Session session, TimeSpan commitTimeout)
+    {
+        if (transaction == _transaction)
+        {
+            return;
+        }
+
+        if (_shared is { Status: TransactionStatus.Active } || (transaction is not null && session.IsInTransaction))
+        {
+            throw new InvalidOperationException(
+                "The connection already has an active transaction. End that transaction, or use another connection."
+            );
+        }
+
+        _shared = transaction is null ? null : EnlistedTransaction.Join(transaction, session, commitTimeout);
+        _transaction = transaction;
+    }
+
+    /// <summary>Detaches the connection. The transaction continues.</summary>
+    internal void Clear() => (_transaction, _shared) = (null, null);
+
+    // The provider has no logger, and the default trace listener writes only to a debugger.
+    private static void Warn(string message)
+    {
+        Trace.TraceWarning(message);
+        if (Trace.Listeners is [DefaultTraceListener])
+        {
+            Console.Error.WriteLine($"warning: {message}");
+        }
+    }
+
+    private static Transaction? CurrentOrNull()
+    {
+        try
+        {
+            return Transaction.Current;
+        }
+        catch (InvalidOperationException)
+        {
+            // The scope is complete, but not disposed yet.
+            return null;
+        }
+    }
+
+    // Transaction has no property for this. A disposed clone doesn't count while the original is still ambient.
+    private static bool IsDisposed(Transaction transaction)
+    {
+        try
+        {
+            _ = transaction.IsolationLevel;
+            return false;
+        }
+        catch (ObjectDisposedException)
+        {
+            return transaction != CurrentOrNull();
+        }
+    }
+}

@@ -1,0 +1,177 @@
+using System.Diagnostics;
+using System.Transactions;
+using Graft.Sqlite;
+
+namespace Graft.Data.Tests;
+
+/// <summary>Tests how connections take part in the transactions of <c>System.Transactions</c>.</summary>
+public sealed class TransactionScopeTests(SharedServer server)
+{
+    private const string Enlist = "Enlist=True";
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Connections_share_one_transaction_that_outlives_them(bool completes, bool isPooled)
+    {
+        string table = $"scoped_{completes}_{isPooled}";
+        using GraftConnection outside = server.Open();
+        outside.Run($"CREATE TABLE {table}(n)");
+
+        using (TransactionScope scope = NewScope())
+        {
+            using (
+                GraftConnection first = server.Open($"{Enlist};Pooling={isPooled}"),
+                    second = server.Open(Enlist)
+            )
+            {
+                first.Run($"INSERT INTO {table} VALUES (1)");
+                second.Run($"INSERT INTO {table} SELECT n + 1 FROM {table}");
+            }
+
+            Assert.Equal(0L, outside.Ask($"SELECT count(*) FROM {table}"));
+            if (completes)
+            {
+                scope.Complete();
+            }
+        }
+
+        Assert.Equal(completes ? 2L : 0L, outside.Ask($"SELECT count(*) FROM {table}"));
+    }
+
+    /// <summary>A scope's timeout rolls back in the same way.</summary>
+    [Fact]
+    public async Task A_rollback_on_another_thread_stops_the_command_and_rejects_the_rest_of_the_scope()
+    {
+        const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using GraftConnection connection = server.Open("Default Timeout=0");
+        connection.Run("CREATE TABLE timed_out(n)");
+
+        using (NewScope())
+        {
+            Transaction transaction = Transaction.Current!;
+            connection.EnlistTransaction(transaction);
+            connection.Run("INSERT INTO timed_out VALUES (1)");
+            Task running = connection.FetchAsync(Endless, cancellation);
+            await Task.Run(transaction.Rollback, cancellation);
+
+            await Assert.ThrowsAsync<TransactionAbortedException>(() => running);
+            Assert.Throws<TransactionAbortedException>(() => connection.Run("INSERT INTO timed_out VALUES (2)"));
+            Assert.ThrowsAny<TransactionException>(() => server.Open(Enlist));
+        }
+
+        Assert.Equal(0L, connection.Ask("SELECT count(*) FROM timed_out"));
+    }
+
+    [Fact]
+    public void No_statement_escapes_from_the_scope()
+    {
+        using GraftConnection outside = server.Open();
+        outside.Run("CREATE TABLE escaped(n NOT NULL)");
+        using TransactionScope scope = NewScope();
+        using GraftConnection connection = server.Open(Enlist);
+        connection.Run("INSERT INTO escaped VALUES (1)");
+
+        Assert.Throws<InvalidOperationException>(() => connection.Run("COMMIT"));
+        Assert.Throws<InvalidOperationException>(() => connection.BeginTransaction());
+        Assert.Throws<InvalidOperationException>(() => connection.EnlistTransaction(null));
+        Assert.Throws<GraftSqlException>(() => connection.Run("INSERT OR ROLLBACK INTO escaped VALUES (NULL)"));
+        Assert.Throws<TransactionAbortedException>(() => connection.Run("INSERT INTO escaped VALUES (2)"));
+        scope.Complete();
+
+        Assert.IsType<GraftSqlException>(Assert.Throws<TransactionAbortedException>(scope.Dispose).InnerException);
+        Assert.Equal(0L, outside.Ask("SELECT count(*) FROM escaped"));
+    }
+
+    [Fact]
+    public void A_distributed_transaction_is_refused()
+    {
+        using TransactionScope scope = NewScope();
+        using GraftConnection connection = server.Open(Enlist);
+
+        Assert.Throws<NotSupportedException>(() => server.Open($"{Enlist};Foreign Keys=False"));
+        Exception refusal = Assert.ThrowsAny<TransactionException>(() => Transaction.Current!.GetPromotedToken());
+
+        Assert.Contains("Graft does not support distributed", refusal.ToString(), StringComparison.Ordinal);
+        Assert.Throws<TransactionAbortedException>(() => connection.Ask("SELECT 1"));
+    }
+
+    [Fact]
+    public void By_default_a_scope_is_ignored_with_one_warning()
+    {
+        const string Settings = "Application Name=ignores scopes";
+        using var warnings = new Warnings();
+        Trace.Listeners.Add(warnings);
+
+        using (NewScope())
+        {
+            using GraftConnection connection = server.Open(Settings);
+            connection.Run("CREATE TABLE unscoped(n)");
+            server.Open(Settings).Dispose();
+            server.Open("Enlist=False").Dispose();
+        }
+
+        Trace.Listeners.Remove(warnings);
+        Assert.Contains("Add Enlist=True", Assert.Single(warnings.Lines), StringComparison.Ordinal);
+        using TransactionScope completed = NewScope();
+        completed.Complete();
+        using GraftConnection later = server.Open(Settings);
+        Assert.Equal(0L, later.Ask("SELECT count(*) FROM unscoped"));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_commit_with_an_unknown_outcome_is_in_doubt() =>
+        DataWorld.Play(async world =>
+        {
+            world.FlushTime = TimeSpan.FromMilliseconds(20);
+            GraftDataSource source = world.Connect();
+            await using GraftConnection connection = await source.OpenConnectionAsync(CancellationToken.None);
+            await connection.SendAsync("CREATE TABLE t(n)", CancellationToken.None);
+            await connection.SendAsync("DELETE FROM t", CancellationToken.None);
+            using var transaction = new CommittableTransaction(TimeSpan.Zero);
+            Cluster cluster = await source.Clusters.ConnectAsync(CancellationToken.None);
+            var enlisted = EnlistedTransaction.Join(
+                transaction,
+                new Session(cluster, new ConnectionMemory()),
+                Session.TimeoutOf(5)
+            );
+            await cluster.LeaveAsync();
+            connection.EnlistTransaction(transaction);
+            await connection.SendAsync("INSERT INTO t VALUES (1)", CancellationToken.None);
+
+            // Transaction.Commit would block the simulation's only thread, so it only collects the outcome.
+            Task commit = enlisted.EndAsync(isCommit: true);
+            await world.DelayAsync(10);
+            world.CutOff();
+            await commit;
+            Exception doubt = Assert.Throws<TransactionInDoubtException>(transaction.Commit);
+
+            world.Heal();
+            WriteId write = Assert.IsType<GraftSqlException>(doubt.InnerException).UnknownWrite!.Value;
+            Assert.True(await connection.HasTakenEffectAsync(write, CancellationToken.None));
+        });
+
+    private static TransactionScope NewScope() =>
+        new(TransactionScopeOption.Required, TimeSpan.Zero, TransactionScopeAsyncFlowOption.Enabled);
+
+    // Ignores the messages of other tests.
+    private sealed class Warnings : TraceListener
+    {
+        private readonly int _thread = Environment.CurrentManagedThreadId;
+
+        internal List<string?> Lines { get; } = [];
+
+        public override void Write(string? message) { }
+
+        public override void WriteLine(string? message)
+        {
+            if (Environment.CurrentManagedThreadId == _thread)
+            {
+                Lines.Add(message);
+            }
+        }
+    }
+}
