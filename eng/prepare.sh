@@ -104,6 +104,11 @@ prepare() {
         -p:RunAnalyzers=false
       path=$root/artifacts/aot
       ;;
+    libraries)
+      # ./test has already built the provider.
+      dotnet build tools/Graft.Libraries --configuration Release --no-dependencies "${without_checks[@]}"
+      path=$root/artifacts/bin/Graft.Libraries/release/Graft.Libraries.dll
+      ;;
     released-cli-*) build_released src/Graft.Cli ;;
     released-deb-*) path=$("$path/package" deb | tail -n 1) ;;
     released-tests-*)
