@@ -71,7 +71,10 @@ public sealed class WriteHealthTests
             "stuck" => StateRules.ApplyDelayTicks.Set(ok, TimeSpan.TicksPerMinute),
             "stopping" => FitnessRules.IsDraining.Set(ok, 1),
             "behind" => MemberRules.OwnLag.Set(ok, "behind"),
-            "fsync-1s" => FitnessRules.FsyncTicks.Set(SharedSettingRules.ElectionTimeout.Set(ok, "500ms"), TimeSpan.TicksPerSecond),
+            "fsync-1s" => FitnessRules.FsyncTicks.Set(
+                SharedSettingRules.ElectionTimeout.Set(ok, "500ms"),
+                TimeSpan.TicksPerSecond
+            ),
             "blocked" => ok with { BlockingWork = "5e0c" },
             "witness" => ok with { IsWitness = true },
             "single-copy" => ok with { MissingCopies = 1, FullCopies = 1 },

@@ -179,14 +179,17 @@ public sealed class ScalingTests
                 if (name == "a")
                 {
                     Assert.Contains("group-awaited", await ListConditionsAsync(node), StringComparison.Ordinal);
-                    await Assert.ThrowsAsync<RejectedException>(() => node.CreateGroupAsync(Added, default, CancellationToken.None));
+                    await Assert.ThrowsAsync<RejectedException>(() =>
+                        node.CreateGroupAsync(Added, default, CancellationToken.None)
+                    );
                 }
             }
 
             await world.Nodes["c"].Group(Added).WriteAsync("x"u8.ToArray(), default, CancellationToken.None);
         });
 
-    private static TestMachine Throwing() => new() { Gate = Task.FromException(new InvalidOperationException("A bug.")) };
+    private static TestMachine Throwing() =>
+        new() { Gate = Task.FromException(new InvalidOperationException("A bug.")) };
 
     private static async Task ScaleUpAsync(MemoryCluster world)
     {
@@ -200,5 +203,7 @@ public sealed class ScalingTests
         string.Join(' ', (await node.Health.SampleAsync()).Problems.Select(static each => each.Condition.Id));
 
     private static void AssertVoters(GraftNode node, int voters) =>
-        Assert.All([node.Group(), node.Group(Second)], group => Assert.Equal(voters, group.Members.IncomingVoters.Length));
+        Assert.All([node.Group(), node.Group(Second)], group =>
+            Assert.Equal(voters, group.Members.IncomingVoters.Length)
+        );
 }

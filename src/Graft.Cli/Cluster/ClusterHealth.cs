@@ -32,7 +32,10 @@ internal static class ClusterHealth
     {
         var facts = ClusterFacts.Derive(
             view.Membership,
-            Group(GraftNode.DefaultGroup, view) with { IsLagUnknown = vitals.IsLagUnknown },
+            Group(GraftNode.DefaultGroup, view) with
+            {
+                IsLagUnknown = vitals.IsLagUnknown,
+            },
             vitals.Pages is { } pages ? Group(ProgramNode.Pages, pages) : null,
             Observe
         );

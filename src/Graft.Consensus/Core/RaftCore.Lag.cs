@@ -18,7 +18,8 @@ public sealed partial class RaftCore
     /// Zero if those nodes have halted, and null before the first heartbeat.
     /// </summary>
     /// <remarks>A former leader keeps its last result until it hears from its successor.</remarks>
-    internal LogIndex? FindAppliedElsewhere() => _appliedElsewhere = _leader is { } leader ? AppliedBySuccessors(leader) : _appliedElsewhere;
+    internal LogIndex? FindAppliedElsewhere() =>
+        _appliedElsewhere = _leader is { } leader ? AppliedBySuccessors(leader) : _appliedElsewhere;
 
     private LogIndex AppliedBySuccessors(LeaderState leader)
     {

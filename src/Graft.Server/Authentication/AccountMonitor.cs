@@ -59,7 +59,8 @@ internal sealed class AccountMonitor(SqliteStateMachine machine, TimeProvider ti
         && (
             State == AccountState.Opening
             || IsAboutToBeCurrent
-            || time.GetElapsedTime(Volatile.Read(ref _leaderSeenAt)) < group.ElectionTimeout * ElectionTimeoutsWithoutLeader
+            || time.GetElapsedTime(Volatile.Read(ref _leaderSeenAt))
+                < group.ElectionTimeout * ElectionTimeoutsWithoutLeader
         );
 
     private bool IsAboutToBeCurrent =>

@@ -20,7 +20,8 @@ internal sealed class ListenSocket
     internal bool HasBacklog => _socket!.Poll(0, SelectMode.SelectRead);
 
     /// <summary>Creates the socket, which the caller owns.</summary>
-    internal Socket Bind(EndPoint endpoint) => _socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+    internal Socket Bind(EndPoint endpoint) =>
+        _socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
 
     /// <summary>On Linux, refuses new connection attempts, but lets the handshakes in progress complete.</summary>
     /// <remarks>

@@ -211,7 +211,8 @@ internal sealed class HttpApi : IAsyncDisposable
 
     // A restarting node forwards requests to addresses that may be outdated.
     private (int Status, string Why)? ValidateCluster(HttpRequest request) =>
-        request.Headers[HranaForwarder.ForwardedHeader] is [{ } cluster] && cluster != _services.Cluster.Node.Cluster.ToString()
+        request.Headers[HranaForwarder.ForwardedHeader] is [{ } cluster]
+        && cluster != _services.Cluster.Node.Cluster.ToString()
             ? (421, "the request was forwarded by a node of another cluster; check that node's member addresses")
             : null;
 

@@ -3,7 +3,12 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>Moves clients off a stopping server without failing a request (docs/operations/restarts.md).</summary>
-internal sealed class ServerDrain(ServerOptions options, RequestGate gate, ListenSocket socket, ConnectionLimiter connections)
+internal sealed class ServerDrain(
+    ServerOptions options,
+    RequestGate gate,
+    ListenSocket socket,
+    ConnectionLimiter connections
+)
 {
     // A queue for the write lock extends each wait up to this many drain timeouts after the shutdown began. At the
     // default, that fits into the 30 s that the CLI and the deployment files allow.
@@ -29,9 +34,11 @@ internal sealed class ServerDrain(ServerOptions options, RequestGate gate, Liste
         {
             await FinishTransactionsAsync(services);
             await ClosePortAsync(services.Cluster);
-            await (_time.GetElapsedTime(_began) / RequestTimeoutsMax < options.DrainTimeout
-                ? WaitAsync(() => gate.Count().Late == 0, () => services.Relay.IsBusy, RequestTimeoutsMax)
-                : PollAsync(() => gate.Count().Late == 0, QuietTime, _time));
+            await (
+                _time.GetElapsedTime(_began) / RequestTimeoutsMax < options.DrainTimeout
+                    ? WaitAsync(() => gate.Count().Late == 0, () => services.Relay.IsBusy, RequestTimeoutsMax)
+                    : PollAsync(() => gate.Count().Late == 0, QuietTime, _time)
+            );
             gate.Close();
             return;
         }

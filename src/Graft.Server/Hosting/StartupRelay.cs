@@ -48,11 +48,19 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
     // passwords, nor the headers and parameters that are checked here.
     private bool MayForward(HttpRequest request) =>
         HttpMethods.IsPost(request.Method)
-        && request.Path.Value is "/v2/pipeline" or "/v3/pipeline" or "/v3/cursor" or "/v3-protobuf/pipeline" or "/v3-protobuf/cursor"
+        && request.Path.Value
+            is "/v2/pipeline"
+                or "/v3/pipeline"
+                or "/v3/cursor"
+                or "/v3-protobuf/pipeline"
+                or "/v3-protobuf/cursor"
         && !request.QueryString.HasValue
         && !request.Headers.ContainsKey(HranaForwarder.ForwardedHeader)
         && request.Headers is { Origin.Count: 0, Cookie.Count: 0 }
-        && (request.Headers.Authorization.Count == 0 || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.Ordinal))
+        && (
+            request.Headers.Authorization.Count == 0
+            || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.Ordinal)
+        )
         && HranaNamespaces.FindSelector(request) is null
         && gate.ValidateHost(request.Host.Host, request.Host.Value ?? "", origin: "") is null
         && gate.ValidateSite(request.Headers, request.Path.Value ?? "") is null;

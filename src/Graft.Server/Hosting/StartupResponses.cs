@@ -18,11 +18,22 @@ internal static class StartupResponses
 
     private static readonly string[] DataPrefixes =
     [
-        "/db/", "/dump", "/graft.v1.", "/api/v1/transactions", "/api/v1/sessions", "/api/v1/outcome", EventSourceRetry.ChangesPath,
+        "/db/",
+        "/dump",
+        "/graft.v1.",
+        "/api/v1/transactions",
+        "/api/v1/sessions",
+        "/api/v1/outcome",
+        EventSourceRetry.ChangesPath,
     ];
 
     /// <summary>Delays a data request until the node has started or is stopping, or the request times out.</summary>
-    internal static async ValueTask HoldAsync(HttpContext context, RequestGate gate, TimeSpan defaultTimeout, TimeProvider time)
+    internal static async ValueTask HoldAsync(
+        HttpContext context,
+        RequestGate gate,
+        TimeSpan defaultTimeout,
+        TimeProvider time
+    )
     {
         if (!gate.IsStarting() || !(IsLibsql(context) || IsForData(context.Request.Path.Value ?? "")))
         {

@@ -54,7 +54,12 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
     /// <param name="canRunHere">Whether to return false if the other node doesn't accept the credentials.</param>
     /// <returns>False if the node is unreachable, in which case the request had no effect.</returns>
     /// <exception cref="HranaException">The response was lost.</exception>
-    internal async Task<bool> TryForwardAsync(HttpContext context, HttpContent body, NodeAddress address, bool canRunHere)
+    internal async Task<bool> TryForwardAsync(
+        HttpContext context,
+        HttpContent body,
+        NodeAddress address,
+        bool canRunHere
+    )
     {
         using HttpRequestMessage request = CreateRequest(HttpMethod.Post, address, context.Request.Path);
         foreach (string name in Sent.Where(context.Request.Headers.ContainsKey))
@@ -120,7 +125,10 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
 
     private HttpRequestMessage CreateRequest(HttpMethod method, NodeAddress address, PathString path)
     {
-        var request = new HttpRequestMessage(method, string.Create(CultureInfo.InvariantCulture, $"http://{address}{path}"));
+        var request = new HttpRequestMessage(
+            method,
+            string.Create(CultureInfo.InvariantCulture, $"http://{address}{path}")
+        );
         request.Options.Set(AddressOption, address);
         request.Headers.Host = Host;
         request.Headers.Add(ForwardedHeader, cluster);

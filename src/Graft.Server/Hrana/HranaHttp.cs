@@ -184,14 +184,22 @@ internal sealed class HranaHttp(
         }
     }
 
-    private async Task RunHereAsync(RequestContext exchange, HranaClient client, HranaPipeline pipeline, HranaWriter writer, bool isCursor, bool mustClaim)
+    private async Task RunHereAsync(
+        RequestContext exchange,
+        HranaClient client,
+        HranaPipeline pipeline,
+        HranaWriter writer,
+        bool isCursor,
+        bool mustClaim
+    )
     {
         HttpStream stream;
         try
         {
             stream = await FindStreamAsync(pipeline.Baton, client, exchange.Aborted);
         }
-        catch (HranaException exception) when (exception.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
+        catch (HranaException exception)
+            when (exception.Status == StatusCodes.Status410Gone && KeepsLostStreams(exchange))
         {
             EndStream(HranaError.Of(exception), pipeline, isCursor, writer);
             await exchange.RespondLargeAsync(writer.Output, writer.ContentType);

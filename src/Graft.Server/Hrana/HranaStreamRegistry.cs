@@ -41,7 +41,8 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
         {
             lock (_gate)
             {
-                return Volatile.Read(ref _running) > 0 || _kept.Values.Any(static kept => !kept.Stream.Stream.IsAutocommit);
+                return Volatile.Read(ref _running) > 0
+                    || _kept.Values.Any(static kept => !kept.Stream.Stream.IsAutocommit);
             }
         }
     }

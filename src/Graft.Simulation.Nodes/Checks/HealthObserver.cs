@@ -18,10 +18,13 @@ internal static class HealthObserver
             Timeout,
             CancellationToken.None
         );
-        GroupFacts group = first is null || view is null
-            ? new GroupFacts(GraftNode.DefaultGroup, view) { IsLagUnknown = first is null }
-            : new GroupProgress(view, first.Last, first.Last).ToFacts(GraftNode.DefaultGroup, view);
-        return HealthReport.Evaluate(ClusterFacts.Derive(view?.Membership ?? node.Group().Members, group, null, Observe));
+        GroupFacts group =
+            first is null || view is null
+                ? new GroupFacts(GraftNode.DefaultGroup, view) { IsLagUnknown = first is null }
+                : new GroupProgress(view, first.Last, first.Last).ToFacts(GraftNode.DefaultGroup, view);
+        return HealthReport.Evaluate(
+            ClusterFacts.Derive(view?.Membership ?? node.Group().Members, group, null, Observe)
+        );
 
         MemberFacts Observe(Member member)
         {

@@ -48,7 +48,9 @@ internal sealed class SystemApplier
         NodeId[] records =
         [
             .. State
-                .Addresses.Addresses.Where(static row => row.Value == PeerRow.Text || PendingEdit.TryParse(row.Value) is not null)
+                .Addresses.Addresses.Where(static row =>
+                    row.Value == PeerRow.Text || PendingEdit.TryParse(row.Value) is not null
+                )
                 .Select(static row => row.Key),
         ];
         State.Restore(restore.Content);

@@ -9,7 +9,12 @@ namespace Graft;
 /// <param name="listStates">Lists the files of the state machines, which may be on other volumes.</param>
 /// <param name="flushes">The log's writes.</param>
 /// <param name="clock">The node's clock.</param>
-internal sealed class DiskWatch(TrackedFiles? files, Func<IEnumerable<TrackedFiles?>> listStates, FlushWatch flushes, NodeClock clock)
+internal sealed class DiskWatch(
+    TrackedFiles? files,
+    Func<IEnumerable<TrackedFiles?>> listStates,
+    FlushWatch flushes,
+    NodeClock clock
+)
 {
     // The duration of a larger write depends on the disk's bandwidth, which doesn't matter for a vote.
     private const long SmallWriteBytesMax = 1 << 20;

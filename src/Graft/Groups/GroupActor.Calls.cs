@@ -272,7 +272,8 @@ internal sealed partial class GroupActor
     internal Task<TransferResult> TransferAsync(NodeId? target, TimeSpan timeout, bool isLeaving = false) =>
         WriteLock is { Drain: not null } writeLock && target != View.Leader
             ? writeLock.PauseForAsync(isLeaving ? TimeSpan.MaxValue : timeout * HolderShare, waited =>
-                _leadership.TransferAsync(target, isLeaving ? timeout : WaitTime.Clamp(timeout - waited), isLeaving))
+                _leadership.TransferAsync(target, isLeaving ? timeout : WaitTime.Clamp(timeout - waited), isLeaving)
+            )
             : _leadership.TransferAsync(target, timeout, isLeaving);
 
     /// <summary>Returns the voter that a transfer without a target would choose, or null if there is none.</summary>

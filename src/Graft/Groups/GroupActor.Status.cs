@@ -41,10 +41,11 @@ internal sealed partial class GroupActor
         try
         {
             return await _inbox.InvokeAsync<GroupStatus>(
-                (done, now) => {
-Fitness.Evaluate(now);
-done.SetResult(Compose(_core.Status(now), now));
-}
+                (done, now) =>
+                {
+                    Fitness.Evaluate(now);
+                    done.SetResult(Compose(_core.Status(now), now));
+                }
             );
         }
         catch (RejectedException)

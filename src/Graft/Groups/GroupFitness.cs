@@ -5,7 +5,13 @@ namespace Graft;
 
 /// <summary>Evaluates in every turn whether this node keeps up in a group (docs/internals/fitness.md).</summary>
 /// <remarks>Any thread may read the results. A group without pending work needs no timer.</remarks>
-internal sealed class GroupFitness(GroupServices services, GroupSettings settings, RaftCore core, ApplyPipeline apply, LocalLog log)
+internal sealed class GroupFitness(
+    GroupServices services,
+    GroupSettings settings,
+    RaftCore core,
+    ApplyPipeline apply,
+    LocalLog log
+)
 {
     /// <summary>For how long a node may be stalled or behind before that counts.</summary>
     internal static readonly TimeSpan Limit = MembersView.CatchUpTimeout;
@@ -104,9 +110,10 @@ internal sealed class GroupFitness(GroupServices services, GroupSettings setting
             _stallsAt = Instant.Never;
         }
 
-        _stallsAt = _applying is { } work && elsewhere > work.Applied
-            ? Instant.Earlier(_stallsAt, now + (now - work.Since) + Limit)
-            : Instant.Never;
+        _stallsAt =
+            _applying is { } work && elsewhere > work.Applied
+                ? Instant.Earlier(_stallsAt, now + (now - work.Since) + Limit)
+                : Instant.Never;
     }
 
     // Whether the tolerated failures could destroy all copies of an entry that this node lacks.

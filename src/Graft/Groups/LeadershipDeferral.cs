@@ -87,11 +87,13 @@ internal sealed class LeadershipDeferral(
     /// true before the first commit of the term, when the leader doesn't know yet whether the followers have halted
     /// too.
     /// </summary>
-    internal bool ExpectsSuccessor(Instant now) =>
-        core.IsTransferring || !core.IsTermCommitted || MustHandOver(now);
+    internal bool ExpectsSuccessor(Instant now) => core.IsTransferring || !core.IsTermCommitted || MustHandOver(now);
 
     private bool MustHandOver(Instant now) =>
-        (apply.Halted is not null || Fitness.IsStalled) && now >= _retryAt && !core.IsTransferring && core.HasRunningSuccessor;
+        (apply.Halted is not null || Fitness.IsStalled)
+        && now >= _retryAt
+        && !core.IsTransferring
+        && core.HasRunningSuccessor;
 
     /// <inheritdoc cref="VoterClocks.Compare"/>
     internal TimeSpan CompareClocks(Instant now) => _clock.Voters.Compare(now);

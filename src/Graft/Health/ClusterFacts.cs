@@ -66,7 +66,12 @@ internal sealed record ClusterFacts(Membership Membership, IReadOnlyList<MemberF
     /// <param name="first">The default group.</param>
     /// <param name="pages">The page group, or null.</param>
     /// <param name="observe">Returns a member's facts, in which "up" means that it responds to the observer.</param>
-    internal static ClusterFacts Derive(Membership membership, GroupFacts first, GroupFacts? pages, Func<Member, MemberFacts> observe)
+    internal static ClusterFacts Derive(
+        Membership membership,
+        GroupFacts first,
+        GroupFacts? pages,
+        Func<Member, MemberFacts> observe
+    )
     {
         var members = new List<MemberFacts>();
         foreach (Member each in membership.Members)

@@ -66,7 +66,12 @@ internal static class FitnessRules
             if (IsDraining.Text(vitals) is not null)
             {
                 string reason = $"{member.Name} is shutting down";
-                yield return Stopping.Failing(reason).Unreliable(member) with { IsRoutine = true, Summary = reason, Hint = "" };
+                yield return Stopping.Failing(reason).Unreliable(member) with
+                {
+                    IsRoutine = true,
+                    Summary = reason,
+                    Hint = "",
+                };
             }
             else if (voters.Count > 1 && (fsync > FsyncMax || !campaignsLengthen) && fsync > ElectionTimeoutOf(vitals))
             {
@@ -82,7 +87,11 @@ internal static class FitnessRules
     }
 
     private static TimeSpan ElectionTimeoutOf(NodeVitals vitals) =>
-        int.TryParse(SharedSettingRules.ElectionTimeout.Text(vitals).AsSpan().TrimEnd("ms"), CultureInfo.InvariantCulture, out int milliseconds)
+        int.TryParse(
+            SharedSettingRules.ElectionTimeout.Text(vitals).AsSpan().TrimEnd("ms"),
+            CultureInfo.InvariantCulture,
+            out int milliseconds
+        )
             ? TimeSpan.FromMilliseconds(milliseconds)
             : FsyncMax;
 }

@@ -64,7 +64,8 @@ internal static class ScalingRules
                 && reports.Find(each => PeerList.Of(each.Vitals)?.MayOmit(seen, view) == true) is { } report
             )
             {
-                string reason = $"{voter.Name} is down and still a voter, but {report.Member.Name} expects fewer voters";
+                string reason =
+                    $"{voter.Name} is down and still a voter, but {report.Member.Name} expects fewer voters";
                 yield return UnlistedVoter
                     .Warning(
                         reason,

@@ -35,7 +35,8 @@ internal static class ServingRules
     /// <param name="isInTouch">Whether the leader was heard from within the election timeout.</param>
     /// <param name="hasAccounts">Whether the node can authenticate users.</param>
     internal static Condition? FindObstacle(NodeStatus status, bool isInTouch = true, bool hasAccounts = true) =>
-        status.Groups.Any(static group => group is { Leader: null, IsOutOfService: false }) ? Leaderless.Failing(status.Explain())
+        status.Groups.Any(static group => group is { Leader: null, IsOutOfService: false })
+            ? Leaderless.Failing(status.Explain())
         : !isInTouch ? Isolated.Failing("no contact within the election timeout")
         : !status.IsReady ? State.Failing(status.Explain())
         : !hasAccounts ? State.Failing("the node's accounts are not up to date")

@@ -124,7 +124,9 @@ internal static class StateRules
             yield return ApplyLag
                 .In(
                     member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning,
-                    isOverdue ? $"{node} has not applied writes for {Durations.Roughly(delay)}, or is that far behind" : $"{node} has not applied writes as fast as the leader",
+                    isOverdue
+                        ? $"{node} has not applied writes for {Durations.Roughly(delay)}, or is that far behind"
+                        : $"{node} has not applied writes as fast as the leader",
                     "its state machine is slow, blocked, or still loading. Writes wait while such a node is the leader",
                     "graft help slow"
                 )

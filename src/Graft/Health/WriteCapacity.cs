@@ -49,7 +49,10 @@ internal sealed class WriteCapacity(ClusterFacts facts, List<Condition> conditio
     }
 
     /// <summary>Returns whether the group's current leader is known to be able to complete writes.</summary>
-    internal bool HasFitLeader(GroupFacts group) => group.View is { } view && !IsDisabled(view.Leader) && facts.Find(view.Leader) is not { Vitals: null, IsOutOfReach: false };
+    internal bool HasFitLeader(GroupFacts group) =>
+        group.View is { } view
+        && !IsDisabled(view.Leader)
+        && facts.Find(view.Leader) is not { Vitals: null, IsOutOfReach: false };
 
     /// <summary>Returns a condition of this kind that disables a member, or null.</summary>
     internal Condition? FindDisabling(ConditionKind kind) => _disabling.Find(condition => condition.Kind == kind);

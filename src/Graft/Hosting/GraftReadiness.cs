@@ -45,7 +45,11 @@ public sealed class GraftReadiness : IHealthCheck
             foreach ((string key, Condition condition, _) in node.Health.Latest?.Problems ?? [])
             {
                 data.Add($"{node.Id} {key}", $"{condition.StateKey}: {condition.Reason}");
-                if (condition.Kind == QuorumRules.Unwritable || condition.Kind == FitnessRules.GroupHalted || (condition.DisablesMember && condition.Node == node.Id))
+                if (
+                    condition.Kind == QuorumRules.Unwritable
+                    || condition.Kind == FitnessRules.GroupHalted
+                    || (condition.DisablesMember && condition.Node == node.Id)
+                )
                 {
                     degradation ??= condition.Reason;
                 }

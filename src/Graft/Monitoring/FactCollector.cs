@@ -50,11 +50,18 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
         );
     }
 
-    private static MemberFacts Observe(Member member, GroupStatus status, MembersView? view, IReadOnlyList<MemberReport> reports)
+    private static MemberFacts Observe(
+        Member member,
+        GroupStatus status,
+        MembersView? view,
+        IReadOnlyList<MemberReport> reports
+    )
     {
         MemberReport? report = reports.FirstOrDefault(each => each.Node == member.Id);
         PeerStatus? peer = status.Peers.FirstOrDefault(each => each.Node == member.Id);
-        bool responds = member.Id == status.Node || report?.Known is not null
+        bool responds =
+            member.Id == status.Node
+            || report?.Known is not null
             || (view?.Find(member.Id) is null && status.Leader is not null && peer?.Link is { IsConnected: true });
         string name = MemberWatch.NameOf(member.Id, reports) ?? peer?.Address?.ToString() ?? member.Id.ToString();
         return new MemberFacts(member, name, responds, report?.Vitals);
@@ -68,11 +75,7 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
 
     // Returns null if another node has become the group's leader meanwhile.
     private async Task<GroupFacts?> DescribeAsync(GroupActor group) =>
-        await QueryAsync(group) is { View: var view } progress
-            ? progress.ToFacts(
-                group.Id,
-                view
-            )
+        await QueryAsync(group) is { View: var view } progress ? progress.ToFacts(group.Id, view)
         : IsCovered(group) ? new GroupFacts(group.Id, null)
         : null;
 

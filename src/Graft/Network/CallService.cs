@@ -131,7 +131,9 @@ internal sealed class CallService(
                 CallMethod.CheckSwitch => CheckSwitch(group, request),
                 CallMethod.Space => await ReportSpaceAsync(group, request),
                 CallMethod.Backup when Backups is { } backups => Done(await backups.ServeAsync(request, cancellation)),
-                CallMethod.Profile when request.Caller.Node is not null => Done((Profile(group) with { IsOutOfService = runtime.Fitness.IsOutOfService(group) }).Encode()) with
+                CallMethod.Profile when request.Caller.Node is not null => Done(
+                    (Profile(group) with { IsOutOfService = runtime.Fitness.IsOutOfService(group) }).Encode()
+                ) with
                 {
                     ChangedNothing = true,
                 },

@@ -71,7 +71,11 @@ internal sealed record MemberProfile(
     internal static MemberProfile? TryRead(ReadOnlySpan<byte> body)
     {
         var reader = new WireReader(body);
-        (int priority, int version, byte flags) = ((int)reader.ReadUInt32(), (int)reader.ReadUInt32(), reader.ReadByte());
+        (int priority, int version, byte flags) = (
+            (int)reader.ReadUInt32(),
+            (int)reader.ReadUInt32(),
+            reader.ReadByte()
+        );
         var profile = new MemberProfile(
             priority,
             version,
@@ -81,7 +85,7 @@ internal sealed record MemberProfile(
         )
         {
             AwaitsReadiness = (flags & 2) != 0,
-IsOutOfService = (flags & 4) != 0,
+            IsOutOfService = (flags & 4) != 0,
         };
         return reader.HasFailed ? null : profile;
     }

@@ -110,8 +110,8 @@ internal sealed class ClusterJoiner(
     {
         if (options.Peers.Count > 0 && configured.Length > 0)
         {
-            IReadOnlyCollection<GroupId> existing =
-                await maintenance.QueryGroupsAsync(own, cancellation) ?? runtime.ListKnownGroups();
+            IReadOnlyCollection<GroupId> existing = await maintenance.QueryGroupsAsync(own, cancellation)
+                ?? runtime.ListKnownGroups();
             configured = Array.FindAll(configured, group => existing.Contains(group.Id));
         }
 

@@ -25,7 +25,10 @@ internal sealed partial class DeclaredGroups(NodeRuntime runtime, Endpoint endpo
 
     /// <summary>Why readiness must wait, or null. It waits only for the first attempt to create each group.</summary>
     internal string? Pending =>
-        ListMissing().Where(id => Creates(id) && FindDelay(id) is null).Select(static id => $"The node is creating {id}.").FirstOrDefault();
+        ListMissing()
+            .Where(id => Creates(id) && FindDelay(id) is null)
+            .Select(static id => $"The node is creating {id}.")
+            .FirstOrDefault();
 
     private IEnumerable<GroupId> All => options.Groups.Union(options.HostedGroups ?? []);
 
@@ -51,7 +54,9 @@ internal sealed partial class DeclaredGroups(NodeRuntime runtime, Endpoint endpo
             members
                 .IncomingVoters.ToArray()
                 .Select(async voter =>
-                    voter == runtime.Identity.Node ? true : await endpoint.TryCheckHostsAsync(voter, id, cancellationToken)
+                    voter == runtime.Identity.Node
+                        ? true
+                        : await endpoint.TryCheckHostsAsync(voter, id, cancellationToken)
                 )
         );
         int hosts = responses.Count(static each => each is true);
@@ -92,7 +97,12 @@ internal sealed partial class DeclaredGroups(NodeRuntime runtime, Endpoint endpo
         }
     }
 
-    private async Task TryCreateAsync(GroupActor first, GroupId id, Func<GroupId, Task> create, CancellationToken stopping)
+    private async Task TryCreateAsync(
+        GroupActor first,
+        GroupId id,
+        Func<GroupId, Task> create,
+        CancellationToken stopping
+    )
     {
         string? reason = Creates(id)
             ? await CheckHostsAsync(id, first.View.Membership, stopping)
@@ -126,7 +136,11 @@ internal sealed partial class DeclaredGroups(NodeRuntime runtime, Endpoint endpo
     // A witness doesn't know which groups exist, and leaves their creation to the other nodes.
     private GroupId[] ListMissing() =>
         All.Any() && runtime.Find(GraftNode.DefaultGroup) is { View: { IsWitness: false, Removed: null } }
-            ? [.. All.Except([GraftNode.DefaultGroup, .. runtime.ListKnownGroups()]).Where(id => runtime.Find(id) is not null && !runtime.IsDeleted(id))]
+            ?
+            [
+                .. All.Except([GraftNode.DefaultGroup, .. runtime.ListKnownGroups()])
+                    .Where(id => runtime.Find(id) is not null && !runtime.IsDeleted(id)),
+            ]
             : [];
 
     private string? FindDelay(GroupId id)

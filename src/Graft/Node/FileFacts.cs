@@ -12,7 +12,8 @@ internal sealed class FileFacts(NodeRuntime runtime, NodeOptions options, NodeSe
     internal async ValueTask<NodeVitals> AddAsync(NodeVitals vitals)
     {
         // A report about a stalled disk must not wait for that disk.
-        FactSet found = runtime.Scheduler.IsSimulated ? Check()
+        FactSet found =
+            runtime.Scheduler.IsSimulated ? Check()
             : runtime.Fitness.DiskDelay > GroupFitness.Limit ? _last
             : await _check.JoinAsync(CheckOnThreadAsync);
         _last = found;

@@ -244,7 +244,9 @@ public sealed partial class GraftNode : IAsyncDisposable
     {
         CallerContext.Leave();
         GroupActor[] actors = _runtime.AllGroups();
-        GroupStatus[] groups = await ContextTasks.WhenAllAsync(actors.Select(static each => each.GetGroupStatusAsync()));
+        GroupStatus[] groups = await ContextTasks.WhenAllAsync(
+            actors.Select(static each => each.GetGroupStatusAsync())
+        );
         return new NodeStatus
         {
             Node = Id,

@@ -65,7 +65,8 @@ internal sealed class GroupJoins
     internal Task FinishAsync(IEnumerable<GroupActor> groups, CancellationToken cancellation) =>
         RunAsync(
             groups.Chunk(1),
-            (group, token) => NewJoining(Pause).FinishAsync(group, _handle(group).Roster, () => AdvanceAsync(group), token),
+            (group, token) =>
+                NewJoining(Pause).FinishAsync(group, _handle(group).Roster, () => AdvanceAsync(group), token),
             cancellation
         );
 
@@ -155,7 +156,11 @@ internal sealed class GroupJoins
         NewJoining(NodeMaintenance.Interval).DescribeAsync(group, learned, cancellation);
 
     // A failed join fails the start, so cancel the others rather than let them continue for a node that won't exist.
-    private async Task JoinOrCancelAsync(GroupActor group, Func<GroupActor, CancellationToken, Task> join, CancellationTokenSource abort)
+    private async Task JoinOrCancelAsync(
+        GroupActor group,
+        Func<GroupActor, CancellationToken, Task> join,
+        CancellationTokenSource abort
+    )
     {
         try
         {

@@ -8,7 +8,12 @@ namespace Graft;
 /// <param name="groupOf">Returns a group on this node, starting the group if necessary.</param>
 /// <param name="defaultTimeout">The timeout for calls that don't specify one.</param>
 /// <param name="checkHosts">Returns why a group must not be created with the given members yet, or null.</param>
-internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGroup> groupOf, TimeSpan defaultTimeout, Func<GroupId, Membership, CancellationToken, Task<string?>> checkHosts)
+internal sealed class GroupRequests(
+    NodeRuntime runtime,
+    Func<GroupId, GraftGroup> groupOf,
+    TimeSpan defaultTimeout,
+    Func<GroupId, Membership, CancellationToken, Task<string?>> checkHosts
+)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan HostsPause = TimeSpan.FromMilliseconds(250);
@@ -22,9 +27,7 @@ internal sealed class GroupRequests(NodeRuntime runtime, Func<GroupId, GraftGrou
         CallerContext.Leave();
         if (runtime.FindOrCreate(id) is null && runtime.IsDeleted(id))
         {
-            throw new RejectedException(
-                RejectReason.NoSuchGroup,
-DescribeDeleted(id)            );
+            throw new RejectedException(RejectReason.NoSuchGroup, DescribeDeleted(id));
         }
 
         GraftGroup group = groupOf(id);

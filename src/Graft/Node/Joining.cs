@@ -222,7 +222,12 @@ internal sealed partial class Joining(
 
     // Returns the progress message to use if the join times out. A slow node keeps waiting, because catching up may
     // still succeed.
-    private async Task<string> FollowAsync(Roster roster, Func<Task<bool>> isDone, Instant deadline, CancellationToken cancellation)
+    private async Task<string> FollowAsync(
+        Roster roster,
+        Func<Task<bool>> isDone,
+        Instant deadline,
+        CancellationToken cancellation
+    )
     {
         string progress = "The node is a member and is catching up.";
         try
@@ -340,7 +345,13 @@ internal sealed partial class Joining(
             return (null, $"{leader}, the leader of {group}, doesn't respond or has not applied the membership yet.");
         }
 
-        (MemberProfile? profile, bool isOlderRelease) = await MemberProfile.QueryAsync(endpoint, leader, group, CallTimeout, cancellation);
+        (MemberProfile? profile, bool isOlderRelease) = await MemberProfile.QueryAsync(
+            endpoint,
+            leader,
+            group,
+            CallTimeout,
+            cancellation
+        );
         if (profile is null && !isOlderRelease)
         {
             return (null, $"{leader}, the leader of {group}, doesn't respond.");
@@ -356,7 +367,8 @@ internal sealed partial class Joining(
             Predecessors.Detect(group, info, listed);
             MembershipChange? change = (options.JoinAs, Predecessors.AreIn(info.Membership)) switch
             {
-                (MemberKind.Voter, false) when !promotesEarly || !Predecessors.TryJoinAsLearner() => MembershipChange.None.Add(self),
+                (MemberKind.Voter, false) when !promotesEarly || !Predecessors.TryJoinAsLearner() =>
+                    MembershipChange.None.Add(self),
                 (MemberKind.Witness, false) => MembershipChange.None.AddWitness(self),
                 (MemberKind.Witness, true) => await endpoint.TryListAsync(leader, group, cancellation) is { } view
                     ? Predecessors.NextChange(group, view, isFit: false, mayAddVote: false)

@@ -13,7 +13,9 @@ internal sealed class PeerOrigin(NodeRuntime runtime, NodeOptions options)
 
     /// <summary>Why readiness must wait, or null. A witness can't read the row, so it always writes it.</summary>
     internal string? Pending =>
-        _attempts < AttemptsMax && IsOutdated ? "The node has not recorded whether it uses the Peers option yet." : null;
+        _attempts < AttemptsMax && IsOutdated
+            ? "The node has not recorded whether it uses the Peers option yet."
+            : null;
 
     private bool IsOutdated =>
         !_isRecorded

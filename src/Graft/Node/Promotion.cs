@@ -79,7 +79,11 @@ internal sealed class Promotion(
             return true;
         }
 
-        if ((_isAccepted && group.Id == GraftNode.DefaultGroup) || predecessors.AreIn(view.Membership) || view.Applied < view.MembershipIndex)
+        if (
+            (_isAccepted && group.Id == GraftNode.DefaultGroup)
+            || predecessors.AreIn(view.Membership)
+            || view.Applied < view.MembershipIndex
+        )
         {
             return false;
         }
@@ -93,7 +97,11 @@ internal sealed class Promotion(
     private string? FindObstacle() =>
         groups.FindObstacle(group =>
             FindObstacle(group)
-            ?? (predecessors.AreIn(group.View.Membership) ? $"The node is replacing a former member in {group.Id}." : null)
+            ?? (
+                predecessors.AreIn(group.View.Membership)
+                    ? $"The node is replacing a former member in {group.Id}."
+                    : null
+            )
         ) ?? origin.Pending;
 
     // A silent voter may be a predecessor that this node can't identify. The default group shows whether a member is
@@ -128,11 +136,17 @@ internal sealed class Promotion(
             // A voter that has stored the current configuration has run since this node joined.
             MemberView[] awaited =
             [
-                .. voters.Select(view.Find).OfType<MemberView>().Where(each => !view.IsUp(each) || each.Match < view.Index),
+                .. voters
+                    .Select(view.Find)
+                    .OfType<MemberView>()
+                    .Where(each => !view.IsUp(each) || each.Match < view.Index),
             ];
             if (awaited.Length > 0)
             {
-                RecordSilent(group, Array.Find(awaited, static each => !each.IsReachable) ?? (IsOverdue(view) ? awaited[0] : null));
+                RecordSilent(
+                    group,
+                    Array.Find(awaited, static each => !each.IsReachable) ?? (IsOverdue(view) ? awaited[0] : null)
+                );
                 return false;
             }
         }

@@ -52,7 +52,9 @@ internal sealed class ScaleDownGate(
         }
 
         _isWaiting = true;
-        MemberReport[] live = Array.FindAll(await askPeers(MemberQueries.Timeout), static each => each.Known is not null);
+        MemberReport[] live = Array.FindAll(await askPeers(MemberQueries.Timeout), static each =>
+            each.Known is not null
+        );
         _nextCheck = runtime.Clock.Now + Interval;
         NodeId[] silent = [.. ListSurplus().Except(live.Select(static each => each.Node))];
         _reason =
@@ -94,7 +96,10 @@ internal sealed class ScaleDownGate(
                 .Select(static member => member.Id)
                 .Distinct(),
         ];
-        IEnumerable<NodeId> others = first.View.Membership.Members.ToArray().Select(static each => each.Id).Except(voters);
+        IEnumerable<NodeId> others = first
+            .View.Membership.Members.ToArray()
+            .Select(static each => each.Id)
+            .Except(voters);
         return own.ExpectsFewer(voters.Length, others.Select(AddressOf))
             ? Array.FindAll(voters, voter => voter != runtime.Identity.Node && !own.Contains(AddressOf(voter)))
             : [];

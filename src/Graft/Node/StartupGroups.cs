@@ -4,7 +4,13 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>Lists the existing groups that a starting node should be a member of. Thread-safe.</summary>
-internal sealed class StartupGroups(NodeRuntime runtime, Endpoint endpoint, NodeOptions options, Predecessors predecessors, bool isNewPeer)
+internal sealed class StartupGroups(
+    NodeRuntime runtime,
+    Endpoint endpoint,
+    NodeOptions options,
+    Predecessors predecessors,
+    bool isNewPeer
+)
 {
     private readonly SortedSet<GroupId> _unhosted = [];
 
@@ -45,7 +51,7 @@ internal sealed class StartupGroups(NodeRuntime runtime, Endpoint endpoint, Node
                 runtime.Find(id) switch
                 {
                     { View.Removed: not null } => null,
-{ } group when runtime.Fitness.IsOutOfService(group) => DescribeLoss(id, group.View.Membership),
+                    { } group when runtime.Fitness.IsOutOfService(group) => DescribeLoss(id, group.View.Membership),
                     { } group when group.View.Membership.Contains(runtime.Identity.Node) => evaluate(group),
                     _ when FindReport(id) is { Stuck: { } members } => DescribeLoss(id, members),
                     _ => $"The node has not joined {id} yet.",
@@ -65,13 +71,21 @@ internal sealed class StartupGroups(NodeRuntime runtime, Endpoint endpoint, Node
         // Start with the leader, which is known to respond.
         GroupView first = runtime.Find(GraftNode.DefaultGroup)!.View;
         MemberProfile? profile = null;
-GroupInfo? stuck = null;
+        GroupInfo? stuck = null;
         foreach (Member member in first.Membership.Members.ToArray().OrderBy(each => each.Id != first.Leader))
         {
             if (profile is null && member is { IsVoter: true, IsWitness: false } && member.Id != runtime.Identity.Node)
             {
-                (profile, _) = await MemberProfile.QueryAsync(endpoint, member.Id, id, MemberQueries.Timeout, cancellationToken);
-stuck = profile is { IsOutOfService: true } ? await endpoint.TryDescribeAsync(member.Id, id, cancellationToken) : null;
+                (profile, _) = await MemberProfile.QueryAsync(
+                    endpoint,
+                    member.Id,
+                    id,
+                    MemberQueries.Timeout,
+                    cancellationToken
+                );
+                stuck = profile is { IsOutOfService: true }
+                    ? await endpoint.TryDescribeAsync(member.Id, id, cancellationToken)
+                    : null;
             }
         }
 
@@ -95,7 +109,11 @@ stuck = profile is { IsOutOfService: true } ? await endpoint.TryDescribeAsync(me
 
     // A rollout that continued to replace disks would erase a group that the new nodes can't copy.
     private string? DescribeLoss(GroupId id, Membership members) =>
-        isNewPeer && !Array.TrueForAll(members.IncomingVoters.ToArray(), runtime.Find(GraftNode.DefaultGroup)!.View.Membership.Contains)
+        isNewPeer
+        && !Array.TrueForAll(
+            members.IncomingVoters.ToArray(),
+            runtime.Find(GraftNode.DefaultGroup)!.View.Membership.Contains
+        )
             ? $"{id} has lost a voter, which this node can't replace while the group works on no node. Repair the "
                 + "group: graft doctor"
             : null;

@@ -88,7 +88,9 @@ internal sealed class StartupReadiness(
     }
 
     private string? Evaluate() =>
-        Default is null ? null : Promotion.Pending ?? Declared.Pending ?? groups.FindObstacle(Evaluate) ?? Origin.Pending;
+        Default is null
+            ? null
+            : Promotion.Pending ?? Declared.Pending ?? groups.FindObstacle(Evaluate) ?? Origin.Pending;
 
     private string? Evaluate(GroupActor group)
     {
@@ -98,7 +100,8 @@ internal sealed class StartupReadiness(
         return members.Find(Self) is not { } own ? $"The node has not joined {id} yet."
             : !formation.Admits(members) ? formation.Explain(id)
             : predecessors.AreIn(members) ? $"The node is replacing a former member in {id}."
-            : own.Role == MemberRole.Joining || predecessors.AwaitsPromotion(members) || (mustVote && !own.IsVoter) ? $"The node is not a voter of {id} yet."
+            : own.Role == MemberRole.Joining || predecessors.AwaitsPromotion(members) || (mustVote && !own.IsVoter)
+                ? $"The node is not a voter of {id} yet."
             : !HasCaughtUp(group) || members.IsJoint || view.Applied < view.MembershipIndex
                 ? $"The node has not caught up in {id} since it started."
             : addresses.IsOutdatedIn(group) ? $"The node has not recorded its new address in {id} yet."

@@ -153,10 +153,12 @@ internal sealed class StartupSteps(
     // Readiness doesn't wait for a group that is out of service, which may still have a predecessor when it resumes.
     private bool IsReplacementUnfinished() =>
         predecessors.IsReplacing
-        && groups.List().Any(id =>
-            runtime.Find(id)?.View is { Removed: null, Membership: var members }
-            && (!members.Contains(runtime.Identity.Node) || predecessors.IsPendingIn(members))
-        );
+        && groups
+            .List()
+            .Any(id =>
+                runtime.Find(id)?.View is { Removed: null, Membership: var members }
+                && (!members.Contains(runtime.Identity.Node) || predecessors.IsPendingIn(members))
+            );
 
     private void RecordLearners(Membership members)
     {
@@ -326,7 +328,11 @@ internal sealed class StartupSteps(
         }
     }
 
-    private static async Task<MembersView?> TryListAsync(GroupActor group, Roster roster, CancellationToken cancellationToken)
+    private static async Task<MembersView?> TryListAsync(
+        GroupActor group,
+        Roster roster,
+        CancellationToken cancellationToken
+    )
     {
         if (group.View is not { Leader: not null, Removed: null })
         {

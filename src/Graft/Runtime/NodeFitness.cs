@@ -25,7 +25,10 @@ internal sealed class NodeFitness(NodeRuntime runtime)
 
     /// <summary>For how long pending reads or writes have not advanced.</summary>
     internal TimeSpan DiskDelay =>
-        Disk.DelayAt(runtime.AllGroups().Select(static group => group.LogDelay).DefaultIfEmpty().Max(), runtime.Clock.Now);
+        Disk.DelayAt(
+            runtime.AllGroups().Select(static group => group.LogDelay).DefaultIfEmpty().Max(),
+            runtime.Clock.Now
+        );
 
     internal void BeginDraining() => _isDraining = true;
 
@@ -41,7 +44,7 @@ internal sealed class NodeFitness(NodeRuntime runtime)
         group.Fitness.IsHaltedEverywhere
         || (
             group.Fitness.IsUnstarted
-&& group.View.Membership.Contains(runtime.Identity.Node)
+            && group.View.Membership.Contains(runtime.Identity.Node)
             && HasSettled(group)
             && runtime.Find(GroupRegistry.First) is { View.Leader: not null } first
             && HasSettled(first)
@@ -50,7 +53,9 @@ internal sealed class NodeFitness(NodeRuntime runtime)
     /// <summary>Adds the evaluation to a health report.</summary>
     internal NodeVitals Describe(NodeVitals vitals)
     {
-        GroupActor[] groups = Array.FindAll(runtime.AllGroups(), static group => !group.IsStopped && group.View.Removed is null);
+        GroupActor[] groups = Array.FindAll(runtime.AllGroups(), static group =>
+            !group.IsStopped && group.View.Removed is null
+        );
         GroupActor[] working = Array.FindAll(groups, static group => !group.Fitness.IsHaltedEverywhere);
         GroupId[] halted = [.. groups.Except(working).Select(static group => group.Id)];
         Impairment lag = working
@@ -60,7 +65,10 @@ internal sealed class NodeFitness(NodeRuntime runtime)
             .Min();
         vitals = MemberRules.OwnLag.Set(vitals, lag == Impairment.StateBehind ? null : lag.Describe());
         vitals = StateRules.IsBehind.Set(vitals, lag == Impairment.StateBehind ? 1 : null);
-        vitals = StateRules.ApplyDelayTicks.Set(vitals, working.Select(static group => group.ApplyDelay.Ticks).DefaultIfEmpty().Max());
+        vitals = StateRules.ApplyDelayTicks.Set(
+            vitals,
+            working.Select(static group => group.ApplyDelay.Ticks).DefaultIfEmpty().Max()
+        );
         vitals = MachineRules.DiskDelayTicks.Set(vitals, DiskDelay.Ticks);
         vitals = MachineRules.DiskError.Set(vitals, Disk.Error);
         vitals = FitnessRules.FsyncTicks.Set(vitals, Disk.Latency.Ticks);
@@ -68,5 +76,6 @@ internal sealed class NodeFitness(NodeRuntime runtime)
         return FitnessRules.IsDraining.Set(vitals, _isDraining ? 1 : null);
     }
 
-    private bool HasSettled(GroupActor group) => group.Fitness.LeaderState.AgeAt(runtime.Clock.Now) >= GroupFitness.Limit;
+    private bool HasSettled(GroupActor group) =>
+        group.Fitness.LeaderState.AgeAt(runtime.Clock.Now) >= GroupFitness.Limit;
 }

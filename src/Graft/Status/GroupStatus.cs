@@ -163,7 +163,12 @@ public sealed record GroupStatus
     private bool IsAvailable => Raft is not null && Leader is not null && Removed is null && Disk.Failure is null;
 
     private Impairment Impairment =>
-        Impairments.Worst(!IsWitness && Halted is not null, AwaitsSnapshot || (!IsWitness && IsRestoring), Raft is { IsRepairing: true }, Progress);
+        Impairments.Worst(
+            !IsWitness && Halted is not null,
+            AwaitsSnapshot || (!IsWitness && IsRestoring),
+            Raft is { IsRepairing: true },
+            Progress
+        );
 
     /// <summary>Whether the backlog exceeds what is normal for a state machine that is fed in batches.</summary>
     internal bool IsApplyLagging => ApplyLag > 1000;

@@ -42,7 +42,10 @@ public sealed record NodeStatus
     /// default group's leader may be behind in other groups, so that load alone never makes all nodes unready.
     /// </remarks>
     public bool IsReady =>
-        Failure is null && StartupPending is null && !IsDraining && !Groups.IsEmpty
+        Failure is null
+        && StartupPending is null
+        && !IsDraining
+        && !Groups.IsEmpty
         && Groups.All(group => group.IsReady || group.IsOutOfService || (group.IsOnlyBehind && LeadsCluster));
 
     /// <summary>Whether the node is shutting down.</summary>

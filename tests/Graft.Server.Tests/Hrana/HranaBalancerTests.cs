@@ -23,7 +23,13 @@ public sealed class HranaBalancerTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _servers.Add(await SqliteServer.StartAsync(configure: options => { TestServer.BeCalm(options); _options.Add(options); }));
+        _servers.Add(
+            await SqliteServer.StartAsync(configure: options =>
+            {
+                TestServer.BeCalm(options);
+                _options.Add(options);
+            })
+        );
         _servers.Add(await SqliteServer.StartAsync(_servers[0], configure: _options.Add));
         _servers.Add(await SqliteServer.StartAsync(_servers[0], configure: _options.Add));
     }
@@ -85,7 +91,11 @@ public sealed class HranaBalancerTests : IAsyncLifetime
     public async Task A_stopping_node_finishes_its_transactions_and_places_new_ones_elsewhere(int node)
     {
         await RunAsync("CREATE TABLE t(a)");
-        await Poll.UntilAsync(() => _servers.TrueForAll(static server => server.Server.Node.Group().Members.Members.ToArray().Count(static each => each.IsVoter) == 3));
+        await Poll.UntilAsync(() =>
+            _servers.TrueForAll(static server =>
+                server.Server.Node.Group().Members.Members.ToArray().Count(static each => each.IsVoter) == 3
+            )
+        );
         SqliteServer owner = _servers[node];
         _options[node].DrainTimeout = HangLimit.Duration;
         _baton = await BeginOnAsync(owner);

@@ -144,7 +144,9 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     [Fact]
     public async Task A_stopping_server_lets_a_transaction_finish_and_sends_a_close_reason()
     {
-        SqliteServer server = await SqliteServer.StartAsync(configure: static options => options.DrainTimeout = HangLimit.Duration);
+        SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.DrainTimeout = HangLimit.Duration
+        );
         using ClientWebSocket socket = await ConnectAsync(server, "hrana2");
         await SendAsync(socket, Hello);
         await ReceiveAsync(socket);

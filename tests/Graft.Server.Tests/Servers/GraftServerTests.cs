@@ -306,7 +306,9 @@ public sealed class GraftServerTests
     [Fact]
     public async Task Stopping_drains_active_requests_and_serves_new_ones_meanwhile()
     {
-        TestServer server = await TestServer.StartAsync(static options => options.DrainTimeout = TimeSpan.FromMinutes(10));
+        TestServer server = await TestServer.StartAsync(static options =>
+            options.DrainTimeout = TimeSpan.FromMinutes(10)
+        );
         var gate = new TaskCompletionSource();
         server.Database.Gate = gate.Task;
         Task<string> underWay = server.Client.PostAsync("/db/execute", """["INSERT a"]""");
@@ -315,7 +317,11 @@ public sealed class GraftServerTests
         Task stopping = server.Server.DisposeAsync().AsTask();
         server.Database.Gate = Task.CompletedTask;
         Assert.Equal("503 this node is stopping", await server.Client.GetAsync("/readyz"));
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT b"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute", """["INSERT b"]"""),
+            StringComparison.Ordinal
+        );
 
         Assert.False(stopping.IsCompleted);
         gate.SetResult();

@@ -20,11 +20,24 @@ public sealed class StartupResponsesTests
     [InlineData("GET", "/readyz", "", 0)]
     [InlineData("GET", "/health", "", 0)]
     [InlineData("GET", "/metrics", "", 0)]
-    public async Task Only_data_requests_wait_and_only_until_their_timeout(string method, string path, string query, int seconds)
+    public async Task Only_data_requests_wait_and_only_until_their_timeout(
+        string method,
+        string path,
+        string query,
+        int seconds
+    )
     {
         var clock = new SteppingClock();
         using var gate = new RequestGate(new ServerOptions { Listen = new NodeAddress("127.0.0.1", 0) });
-        var context = new DefaultHttpContext { Request = { Method = method, Path = path, QueryString = new QueryString(query) } };
+        var context = new DefaultHttpContext
+        {
+            Request =
+            {
+                Method = method,
+                Path = path,
+                QueryString = new QueryString(query),
+            },
+        };
 
         await StartupResponses.HoldAsync(context, gate, TimeSpan.FromSeconds(10), clock);
 
@@ -51,7 +64,13 @@ public sealed class StartupResponsesTests
             using var response = new MemoryStream();
             var context = new DefaultHttpContext
             {
-                Request = { Method = "POST", Path = "/v2/pipeline", Host = new HostString(host), Body = request },
+                Request =
+                {
+                    Method = "POST",
+                    Path = "/v2/pipeline",
+                    Host = new HostString(host),
+                    Body = request,
+                },
                 Response = { Body = response },
             };
             return await relay.TryServeAsync(context) ? Encoding.UTF8.GetString(response.ToArray()) : null;
@@ -67,9 +86,14 @@ public sealed class StartupResponsesTests
             {
                 IsStarting = () => Interlocked.Increment(ref checks) < 4,
                 AccountState = () => Volatile.Read(ref checks) < 4 ? AccountState.Opening : AccountState.Current,
-            });
+            }
+        );
 
-        Assert.StartsWith("200 ", await server.Client.PostAsync("/db/execute", """["INSERT a"]"""), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "200 ",
+            await server.Client.PostAsync("/db/execute", """["INSERT a"]"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

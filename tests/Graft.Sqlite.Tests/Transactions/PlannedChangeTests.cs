@@ -21,7 +21,12 @@ public sealed class PlannedChangeTests
         Play(
             async (world, _) =>
             {
-                var seams = new ClientSeams { Network = world.Network.At("client"), Time = world.World.Time, Seed = 7 };
+                var seams = new ClientSeams
+                {
+                    Network = world.Network.At("client"),
+                    Time = world.World.Time,
+                    Seed = 7,
+                };
                 await using var client = new GraftClient(new ClientOptions { Seeds = [MemoryCluster.At("b")] }, seams);
                 (bool isOver, int commits) = (false, 0);
                 Task load = AllAsync(workers, async _ =>
@@ -63,7 +68,9 @@ public sealed class PlannedChangeTests
             async (world, at) =>
             {
                 Task holder = IncrementSlowlyAsync(world, await at(node).BeginAsync(Locking));
-                Task waiters = AllAsync(8, async _ => await IncrementSlowlyAsync(world, await at("b").BeginAsync(Locking)));
+                Task waiters = AllAsync(8, async _ =>
+                    await IncrementSlowlyAsync(world, await at("b").BeginAsync(Locking))
+                );
                 Task writing = WriteAsync(at("b"), Add);
                 TimeSpan began = world.World.Time.Elapsed;
 
@@ -102,7 +109,9 @@ public sealed class PlannedChangeTests
                 Task holder = IncrementSlowlyAsync(world, await at("a").BeginAsync(Locking));
                 Task<SqlTransaction> waiting = at("a").BeginAsync(Locking).AsTask();
 
-                await Assert.ThrowsAsync<RejectedException>(() => at("a").Group.TransferLeadershipAsync(new NodeId(99)));
+                await Assert.ThrowsAsync<RejectedException>(() =>
+                    at("a").Group.TransferLeadershipAsync(new NodeId(99))
+                );
 
                 await holder;
                 await IncrementAsync(await waiting);

@@ -13,7 +13,11 @@ public sealed class FitnessTests
     [InlineData("a", "bc", false)]
     [InlineData("c", "ab", true)]
     [InlineData("abc", "abc", true)] // A long command.
-    public void A_blocked_state_machine_counts_only_if_another_does_better(string blocked, string ready, bool keepsLeader) =>
+    public void A_blocked_state_machine_counts_only_if_another_does_better(
+        string blocked,
+        string ready,
+        bool keepsLeader
+    ) =>
         MemoryCluster.Play(async world =>
         {
             GraftNode first = await StartAsync(world);
@@ -89,11 +93,14 @@ public sealed class FitnessTests
     public void A_halted_group_makes_nodes_unready_only_if_it_runs_elsewhere(string halted, string ready) =>
         MemoryCluster.Play(async world =>
         {
-            world.Others = (name, _) => new TestMachine { Poison = halted.Contains(name, StringComparison.Ordinal) ? "x" : null };
+            world.Others = (name, _) =>
+                new TestMachine { Poison = halted.Contains(name, StringComparison.Ordinal) ? "x" : null };
             GraftNode first = await StartAsync(world);
             GraftGroup group = await first.CreateGroupAsync(Second, default, CancellationToken.None);
 
-            await Record.ExceptionAsync(async () => await group.WriteAsync("x"u8.ToArray(), default, CancellationToken.None));
+            await Record.ExceptionAsync(async () =>
+                await group.WriteAsync("x"u8.ToArray(), default, CancellationToken.None)
+            );
             await WaitAsync(world, 2);
 
             // Long enough for leadership to rotate among halted nodes.
@@ -185,5 +192,6 @@ public sealed class FitnessTests
         return string.Concat(ready);
     }
 
-    private static Task WaitAsync(MemoryCluster world, double seconds) => world.World.DelayAsync(TimeSpan.FromSeconds(seconds));
+    private static Task WaitAsync(MemoryCluster world, double seconds) =>
+        world.World.DelayAsync(TimeSpan.FromSeconds(seconds));
 }

@@ -66,7 +66,13 @@ internal sealed class RolloutCluster : IDisposable
 
     internal RolloutMachine Add(MemberKind kind)
     {
-        Machines.Add(new RolloutMachine($"m{++_names}", kind) { Disk = new SimulatedDisk(Random.Fork()), IsUpgraded = IsUpgraded });
+        Machines.Add(
+            new RolloutMachine($"m{++_names}", kind)
+            {
+                Disk = new SimulatedDisk(Random.Fork()),
+                IsUpgraded = IsUpgraded,
+            }
+        );
         return Machines[^1];
     }
 

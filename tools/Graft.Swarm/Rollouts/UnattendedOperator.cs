@@ -157,7 +157,8 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         }
 
         await RetryAsync("a node serves before the deleted voters are removed", async () =>
-            (await ListUnreadyAsync()).Count < cluster.Machines.Count && ListVoters(GraftNode.DefaultGroup).Length > cluster.Size
+            (await ListUnreadyAsync()).Count < cluster.Machines.Count
+            && ListVoters(GraftNode.DefaultGroup).Length > cluster.Size
                 ? null
                 : "none was ready"
         );
@@ -172,7 +173,9 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         );
         RolloutMachine[] down = Random.Chance(400) ? [cluster.Draw()] : [];
         Array.ForEach(down, cluster.Kill);
-        RolloutMachine added = cluster.Add(down.Length > 0 && Random.Chance(300) ? MemberKind.Witness : MemberKind.Voter);
+        RolloutMachine added = cluster.Add(
+            down.Length > 0 && Random.Chance(300) ? MemberKind.Witness : MemberKind.Voter
+        );
         added.Defective = down.Length == 0 ? group : null;
         cluster.Record("unready nodes deleted", added.Name);
         cluster.Start(added);
@@ -307,7 +310,10 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         ?? [];
 
     private void CheckHasNoVote(NodeId node) =>
-        Require(!_groups.Exists(id => ListVoters(id).Contains(node)), $"a node that can't be ready gets no vote: {node}");
+        Require(
+            !_groups.Exists(id => ListVoters(id).Contains(node)),
+            $"a node that can't be ready gets no vote: {node}"
+        );
 
     private void CheckNoVoterIsLost()
     {
