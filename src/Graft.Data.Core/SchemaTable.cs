@@ -135,8 +135,9 @@ internal static class SchemaTable
         CommandBehavior behavior
     )
     {
+        // A command builder passes both flags, and needs the key regardless of its values.
         bool IsDistinct(params int[] ordinals) =>
-            behavior.HasFlag(CommandBehavior.SchemaOnly) || profile.IsDistinct(ordinals);
+            behavior.HasFlag(CommandBehavior.SchemaOnly | CommandBehavior.KeyInfo) || profile.IsDistinct(ordinals);
         int[] key = [.. declared.Where(static each => each.IsKey).Select(each => Array.IndexOf(sources, each))];
         bool hasKey = key.Length > 0 && !key.Contains(-1) && (sources[key[0]]!.IsRowId || IsDistinct(key));
         for (int ordinal = 0; ordinal < sources.Length; ordinal++)

@@ -107,9 +107,9 @@ public sealed class DataTableTests(SharedServer server)
 
     [Theory]
     [Trait("Tier", "All")]
-    [InlineData(CommandBehavior.Default, typeof(object))]
-    [InlineData(CommandBehavior.SchemaOnly, typeof(long))]
-    public void An_endless_result_can_be_described(CommandBehavior behavior, Type expected)
+    [InlineData(CommandBehavior.Default)]
+    [InlineData(CommandBehavior.SchemaOnly)]
+    public void An_endless_result_can_be_described(CommandBehavior behavior)
     {
         using GraftConnection connection = server.Open("Default Timeout=0");
         using var command = new GraftCommand(
@@ -119,7 +119,7 @@ public sealed class DataTableTests(SharedServer server)
 
         using GraftDataReader reader = command.ExecuteReader(behavior);
 
-        Assert.Equal(expected, reader.GetColumnSchema()[0].DataType);
+        Assert.Equal(typeof(object), reader.GetColumnSchema()[0].DataType);
     }
 
     [Theory]

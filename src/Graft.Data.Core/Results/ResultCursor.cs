@@ -44,6 +44,7 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
         var profile = new ResultProfile(Rows!.Columns);
         profile.Add(Rows.Chunk);
         bool mayContinue = readsAhead && _result == _chunk.Results.Count - 1;
+        profile.IsSample = !readsAhead && _rest is not null;
         _ahead ??= new Queue<SqlAnswer>();
         while (mayContinue && _rest is not null && await FetchAsync(_rest, CancellationToken.None) is { } chunk)
         {

@@ -38,6 +38,9 @@ internal sealed class ResultProfile(IReadOnlyList<SqlColumn> columns)
     /// <summary>Whether the caller will read rows that weren't added.</summary>
     internal bool IsPartial { get; set; }
 
+    /// <summary>Whether the caller asked only for the schema, and further rows weren't fetched.</summary>
+    internal bool IsSample { get; set; }
+
     internal void Add(SqlRows rows)
     {
         _chunks.Add(rows);
@@ -69,7 +72,7 @@ internal sealed class ResultProfile(IReadOnlyList<SqlColumn> columns)
         bool allowsFractions = expected == SqlValueKind.Real;
         return (_kinds[ordinal] & ~Kinds.Null) switch
         {
-            _ when IsPartial => null,
+            _ when IsPartial || (IsSample && expected is null) => null,
             Kinds.None => expected,
             Kinds.SmallInteger => allowsFractions ? SqlValueKind.Real : SqlValueKind.Integer,
             Kinds.LargeInteger or (Kinds.SmallInteger | Kinds.LargeInteger) when !allowsFractions =>
