@@ -58,7 +58,7 @@ public sealed class HealthEvidenceTests
         {
             Pages = new LagHistory()
                 .Record(View(9, match, phase), TimeSpan.Zero)
-                .ToFacts(new GroupId(2), [.. view.Membership.Members]),
+                .ToFacts(new GroupId(2), view),
         };
 
         var health = HealthReport.Evaluate(facts);
