@@ -21,6 +21,9 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
     private readonly HashSet<NodeId> _abandoned = [];
     private bool _isOver;
 
+    // After a removal by hand, a voter is missing until its successor is ready.
+    private int _vacancies;
+
     private SeededRandom Random => cluster.Random;
 
     internal async Task RunAsync()
@@ -116,6 +119,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
             Require(!(await node.StatusAsync()).IsReady, $"a successor isn't ready while {lost} is a voter")
         );
         CheckHasNoVote(successor.Node!.Id);
+        _vacancies++;
         await RetryAsync("a lost member can be removed", async () =>
             await cluster.CallAsync(successor, node => node.ChangeMembersAsync(new(MembershipChange.None.Remove(lost))))
                 is { } error
@@ -124,6 +128,8 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
                 : null
         );
         successor.HasOnlySeeds = false;
+        await WaitForReadinessAsync();
+        _vacancies--;
     }
 
     private async Task ReplaceAsync(RolloutMachine old)
@@ -330,7 +336,7 @@ internal sealed class UnattendedOperator(RolloutCluster cluster)
         {
             if (
                 group.View is { Role: Role.Leader, Membership: var members }
-                && members.IncomingVoters.Length < cluster.Size - (cluster.HasWitness ? 1 : 0)
+                && members.IncomingVoters.Length < cluster.Size - _vacancies - (cluster.HasWitness ? 1 : 0)
             )
             {
                 Require(false, $"no rollout reduces the number of voters: {group.Id} has {members}");
