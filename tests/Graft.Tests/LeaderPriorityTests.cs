@@ -151,7 +151,7 @@ public sealed class LeaderPriorityTests
     [Theory]
     [Trait("Tier", "All")]
     [InlineData("halted", "its state machine has halted")]
-    [InlineData("slow", "it has not caught up")]
+    [InlineData("slow", "its state machine stays behind the leader's")]
     [InlineData("clock", "its clock is ahead")]
     [InlineData("learner", "it is not a voter")]
     [InlineData("draining", "it is shutting down")]

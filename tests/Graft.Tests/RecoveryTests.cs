@@ -384,6 +384,8 @@ public sealed class RecoveryTests
         {
             Dictionary<string, TestMachine> seconds = HaveSecond(world);
             string[] elsewhere = ["a", "d", "e"];
+            Func<string, GroupId, IStateMachine?> create = world.Others;
+            world.Others = (name, id) => elsewhere.Contains(name) ? create(name, id) : null;
             world.Configure = (name, options) =>
             {
                 if (elsewhere.Contains(name))

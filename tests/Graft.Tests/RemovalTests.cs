@@ -125,7 +125,9 @@ public sealed class RemovalTests
                 options.JoinAs = name == "w" ? MemberKind.Witness : MemberKind.Voter;
             foreach (string name in (string[])["d", "e", "w"])
             {
-                await world.StartAsync(name, "b", "c");
+                // Beside a silent voter, a new node gets its vote only from the operator.
+                GraftNode added = await world.StartAsync(name, "b", "c");
+                await world.Leader.Group().ChangeMembersAsync(MembershipChange.None.Promote(added.Id));
             }
 
             await world

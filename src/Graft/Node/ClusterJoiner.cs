@@ -75,6 +75,7 @@ internal sealed class ClusterJoiner(
                 GroupActor[] others = await SelectRequiredAsync(own, [.. missing.Except([own])], cancellation);
                 await joins.JoinAsync(others, cancellation);
                 await joins.FinishAsync([own, .. others], cancellation);
+                await maintenance.Startup.WaitForLastStepsAsync(cancellation);
                 missing = [.. missing.Except([own, .. others])];
             }
         }

@@ -150,11 +150,22 @@ internal sealed partial class Joining(
         CancellationToken cancellation
     )
     {
-        await WaitAsync(group, roster, isDone, clock.Now + options.JoinTimeout, cancellation);
-        if (options.JoinProgress is not null)
+        Instant deadline = clock.Now + options.JoinTimeout;
+        await WaitAsync(group, roster, isDone, deadline, cancellation);
+        if (group.View is { Leader: not null } view && !view.Membership.IsVoter(self))
+        {
+            // The caller may promote the node next, which the leader allows only once it has seen it catch up.
+            await FollowAsync(
+                roster,
+                step => Task.FromResult(step.Phase == CatchUpPhase.CaughtUp || group.View.Halted is not null),
+                deadline,
+                cancellation
+            );
+        }
+        else if (options.JoinProgress is not null)
         {
             // Progress displays wait for the final step.
-            await FollowAsync(roster, isDone, clock.Now, cancellation);
+            await FollowAsync(roster, _ => isDone(), clock.Now, cancellation);
         }
     }
 
@@ -173,7 +184,7 @@ internal sealed partial class Joining(
             await Task.Delay(checks <= QuickChecks ? QuickPause : Pause, clock.Time, cancellation);
             if (checks >= QuickChecks && group.View.Leader is not null)
             {
-                progress = await FollowAsync(roster, isDone, deadline, cancellation);
+                progress = await FollowAsync(roster, _ => isDone(), deadline, cancellation);
             }
         }
     }
@@ -224,7 +235,7 @@ internal sealed partial class Joining(
     // still succeed.
     private async Task<string> FollowAsync(
         Roster roster,
-        Func<Task<bool>> isDone,
+        Func<CatchUpProgress, Task<bool>> isDone,
         Instant deadline,
         CancellationToken cancellation
     )
@@ -236,7 +247,7 @@ internal sealed partial class Joining(
             {
                 options.JoinProgress?.Report(step);
                 progress = step.ToString();
-                if (clock.Now >= deadline || await isDone())
+                if (clock.Now >= deadline || await isDone(step))
                 {
                     break;
                 }

@@ -72,6 +72,7 @@ internal sealed class Promotion(
         GroupView view = group.View;
         bool hasRole =
             view.Membership is { IsJoint: false } members
+            && view.Commit >= view.MembershipIndex
             && !IsJoining(members)
             && !predecessors.AwaitsPromotion(members);
         if (hasRole || SilentVoter is not null || view.Halted is not null)

@@ -23,6 +23,8 @@ internal sealed class StartupSteps(
     private const int ConcurrentGroupsMax = 32;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LastStepsPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LastStepsTimeout = TimeSpan.FromSeconds(2);
 
     // The default group's latest configuration, and the time by which its members should have started their groups.
     private (LogIndex Index, Instant At) _settled = (LogIndex.Zero, Instant.Never);
@@ -127,6 +129,21 @@ internal sealed class StartupSteps(
             }
 
             await Task.Delay(Pause, runtime.Clock.Time, stopping);
+        }
+    }
+
+    /// <summary>Waits briefly, so that a node that has joined a healthy cluster is ready when it starts.</summary>
+    internal async Task WaitForLastStepsAsync(CancellationToken cancellationToken)
+    {
+        // Declared groups are created only after the start.
+        Instant deadline = runtime.Clock.Now + LastStepsTimeout;
+        while (
+            newPeer.Exists
+            && Readiness is { Promotion.Pending: null, Declared.Pending: null }
+            && runtime.Clock.Now < deadline
+        )
+        {
+            await Task.Delay(LastStepsPause, runtime.Clock.Time, cancellationToken);
         }
     }
 
