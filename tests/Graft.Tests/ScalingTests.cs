@@ -33,6 +33,22 @@ public sealed class ScalingTests
         });
 
     [Fact]
+    public void A_node_that_waits_for_a_silent_voter_can_replace_it() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            NodeId lost = world.Nodes["c"].Id;
+            await world.StopAsync("c");
+            GraftNode node = await world.StartAsync("d", "a");
+
+            await node.Group().Roster.ReplaceAsync(lost, node.Id, cancellation: CancellationToken.None);
+
+            Assert.True(world.Leader.Group().Members.IsVoter(node.Id));
+            Assert.False(world.Leader.Group().Members.Contains(lost));
+            await UntilReadyAsync(world);
+        });
+
+    [Fact]
     public void A_new_node_gets_no_vote_until_it_has_caught_up_in_every_group() =>
         MemoryCluster.Play(async world =>
         {

@@ -10,6 +10,9 @@ namespace Graft.Cli;
 /// </summary>
 internal static class MemberChange
 {
+    private static readonly TimeSpan PromotionPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PromotionTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Builds a command that changes one member.</summary>
     /// <param name="verbs">Attaches the command's action.</param>
     /// <param name="name">The command name.</param>
@@ -155,6 +158,7 @@ internal static class MemberChange
         LogIndex index = (
             await ApplyAsync(run, connection, plan.Now, groups, summary, plan.Request, cancellation)
         ).Index;
+        await WaitForPromotionsAsync(connection, plan, new NodeClock(run.Terminal.Time), cancellation);
         if (run.IsJson)
         {
             await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
@@ -231,6 +235,40 @@ internal static class MemberChange
                     Hints = [$"graft status{run.Seeds.CommandSuffix}"],
                 }
             );
+    }
+
+    // New nodes get their votes just after the last silent voter is gone. The plan counts those votes, and so does a
+    // script that checks the cluster next.
+    private static async Task WaitForPromotionsAsync(
+        Connection connection,
+        MembersPlan plan,
+        NodeClock clock,
+        CancellationToken cancellation
+    )
+    {
+        MembersView view = plan.Now;
+        MemberView[] silent = [.. view.Members.Where(each => each.Member.IsVoter && !plan.Now.IsUp(each))];
+        if (silent.Length == 0 || Array.Exists(silent, each => plan.After.IsVoter(each.Node)))
+        {
+            return;
+        }
+
+        Instant deadline = clock.Now + PromotionTimeout;
+        try
+        {
+            while (clock.Now < deadline && (view.IsChanging || view.Members.Any(AwaitsPromotion)))
+            {
+                await Task.Delay(PromotionPause, clock.Time, cancellation);
+                view = await connection.ListMembersAsync(cancellation);
+            }
+        }
+        catch (FailureException)
+        {
+            // The requested change has succeeded regardless.
+        }
+
+        static bool AwaitsPromotion(MemberView member) =>
+            member is { Member.Role: MemberRole.Joining, IsReachable: true };
     }
 
     // The timeout applies to the default group, and again to each batch of other groups.

@@ -182,7 +182,8 @@ public sealed class Roster
     /// <param name="cancellation">Stops the enumeration.</param>
     /// <returns>
     /// Ten progress reports per second. The last report has <see cref="CatchUpProgress.IsEnd"/> set. The sequence also
-    /// ends if the member is too slow, in which case the member's role does not change.
+    /// ends if the member is too slow, in which case the member's role does not change. For a joining member, it
+    /// continues until the promotion, which waits while a voter is down.
     /// </returns>
     /// <exception cref="MembershipRefusedException">The node is not, or is no longer, a member.</exception>
     /// <exception cref="RejectedException">
@@ -280,6 +281,17 @@ public sealed class Roster
         {
             progress?.Report(step);
             last = step;
+
+            // Beside a silent voter, a joining member isn't promoted automatically.
+            if (
+                step is { Phase: CatchUpPhase.CaughtUp, Member.Role: MemberRole.Joining }
+                && (await ListWithRetryAsync(cancellation)).Members.Any(static each =>
+                    each is { Member.IsVoter: true, IsReachable: false }
+                )
+            )
+            {
+                break;
+            }
         }
 
         view = await ListAsync(default, cancellation);
@@ -293,7 +305,7 @@ public sealed class Roster
             );
         }
 
-        MembershipChange change = view.Find(incoming) is { Member.Role: MemberRole.Learner }
+        MembershipChange change = view.Find(incoming) is { Member.Role: MemberRole.Learner or MemberRole.Joining }
             ? MembershipChange.None.Promote(incoming)
             : MembershipChange.None;
         return await ChangeAsync(

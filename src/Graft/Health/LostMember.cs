@@ -5,8 +5,7 @@ namespace Graft;
 
 /// <summary>Advice for an unresponsive member.</summary>
 /// <remarks>
-/// Removing a voter is the last step. Until the replacement has caught up and can vote, the cluster needs all remaining
-/// members.
+/// Removing a voter is the last step. Until the replacement has caught up, the cluster needs all remaining members.
 /// </remarks>
 internal static class LostMember
 {
@@ -14,7 +13,13 @@ internal static class LostMember
     /// <param name="view">The members.</param>
     /// <param name="member">The unresponsive member.</param>
     /// <param name="commandSuffix">The suffix for suggested commands.</param>
-    internal static (string Text, string Command) Advice(MembersView view, MemberView member, string commandSuffix)
+    /// <param name="isAwaited">Whether a new node has caught up, and lacks its vote only because of the member.</param>
+    internal static (string Text, string Command) Advice(
+        MembersView view,
+        MemberView member,
+        string commandSuffix,
+        bool isAwaited
+    )
     {
         string name = MemberText.Name(member);
 
@@ -30,7 +35,7 @@ internal static class LostMember
                     && other.SilentFor < member.SilentFor
                 );
         string remove = $"graft member remove {MemberText.Unique(view, member)}{commandSuffix}";
-        if (successor is { Member.Role: MemberRole.Learner } && Votes(member))
+        if (successor is { Member.Role: MemberRole.Learner } && Votes(member) && !isAwaited)
         {
             return (
                 $"{name} lost its disk and rejoined as a new node, which will take its place. Check again",
@@ -41,7 +46,7 @@ internal static class LostMember
         // Up to release 0.3.0, the new node joins as an additional voter.
         if (successor is not null)
         {
-            string when = Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";
+            string when = isAwaited || Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";
             return ($"{name} lost its disk and rejoined as a new node; {when}remove the old member", remove);
         }
 
@@ -52,7 +57,7 @@ internal static class LostMember
         }
 
         // Don't suggest removing a voter, because users would run the command before the replacement exists.
-        return Votes(member)
+        return Votes(member) && !isAwaited
             ? (
                 $"restart {name}. If its machine is permanently lost, replace the member",
                 "graft help replace-a-machine"

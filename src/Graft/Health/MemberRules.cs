@@ -124,7 +124,8 @@ internal static class MemberRules
 
     private static Condition OfSilence(ClusterFacts facts, MembersView view, MemberView member)
     {
-        (string advice, string command) = LostMember.Advice(view, member, facts.CommandSuffix);
+        bool isAwaited = facts.Vitals.Exists(each => ScalingRules.SilentVoter.Text(each) == $"{member.Node}");
+        (string advice, string command) = LostMember.Advice(view, member, facts.CommandSuffix, isAwaited);
         Condition down = Down.In(
             member.Member.IsVoter ? ConditionState.Failing : ConditionState.Warning,
             $"{MemberText.Name(member)} is not responding; last contact: {MemberText.LastContact(member, view.Leader)}",
