@@ -239,6 +239,48 @@ public sealed class BackupTests
             Assert.Equal(ReplyStatus.Done, await StartDownloadAsync(world));
         });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_partial_backup_omits_a_slow_snapshot_only_on_request(bool limitSnapshots) =>
+        MemoryCluster.Play(async world =>
+        {
+            var slow = new TestMachine();
+            world.Others = (_, id) => id == Second ? slow : new TestMachine();
+            GraftNode node = await world.StartAsync("a");
+            await node.CreateGroupAsync(Second, default, CancellationToken.None);
+            await node.CreateGroupAsync(new GroupId(3), default, CancellationToken.None);
+            slow.CaptureGate = world.World.DelayAsync(TimeSpan.FromSeconds(20));
+            await using CallConnection connection = await CallConnection.OpenAsync(
+                new CallConnectionOptions(),
+                world.Network.At("client"),
+                MemoryCluster.At("a"),
+                world.World.Time,
+                CancellationToken.None
+            );
+
+            List<byte> backup = [];
+            byte[] start = BackupService.EncodeStart(false, TimeSpan.FromSeconds(2), true, true, limitSnapshots);
+            for (CallReply reply = await CallAsync(start); !reply.Body.IsEmpty; reply = await CallAsync([]))
+            {
+                Assert.Equal(ReplyStatus.Done, reply.Status);
+                backup.AddRange(reply.Body.ToArray());
+            }
+
+            GroupId[] missing = limitSnapshots ? [Second] : [];
+            Assert.Equal(missing, Verify([.. backup]).MissingGroups);
+            await slow.CaptureGate;
+
+            ValueTask<CallReply> CallAsync(byte[] body) =>
+                connection.CallAsync(
+                    CallMethod.Backup,
+                    GraftNode.DefaultGroup,
+                    body,
+                    TimeSpan.FromMinutes(1),
+                    CancellationToken.None
+                );
+        });
+
     private static async Task<ushort> StartDownloadAsync(MemoryCluster world)
     {
         await using CallConnection connection = await CallConnection.OpenAsync(

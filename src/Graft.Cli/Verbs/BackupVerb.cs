@@ -41,7 +41,8 @@ internal static class BackupVerb
                 "the cluster replicates a custom state machine instead of SQLite, the backup",
                 "contains a snapshot of each Raft group.",
                 "--timeout limits each wait for a node or a quorum, but not the time that a",
-                "responsive node takes to copy its data.",
+                "responsive node takes to copy its data. With --partial, an explicit --timeout",
+                "also limits each group's snapshot.",
             ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>

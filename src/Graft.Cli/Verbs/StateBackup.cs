@@ -84,7 +84,9 @@ internal static class StateBackup
             }
             else
             {
-                run.Warn($"{DescribeMissing(backup)}; to see why, run the command without --partial");
+                string slow =
+                    run.EndsAfter == Timeout.InfiniteTimeSpan ? "" : ". A slow snapshot needs a longer --timeout";
+                run.Warn($"{DescribeMissing(backup)}; to see why, run the command without --partial{slow}");
             }
 
             await run.Terminal.Out.WriteAsync(Render(run, path, node, backup, Convert.ToHexStringLower(hash)));
@@ -257,9 +259,12 @@ internal static class StateBackup
         );
         using var bar = TransferBar.OfBytes(run, "receiving", total: null);
 
+        // The default timeout is too short for the snapshot of a large, healthy group.
+        bool limitSnapshots = allows.Partial && run.EndsAfter != Timeout.InfiniteTimeSpan;
+
         // Older releases reject the flags that they don't know.
         var starts = new Queue<byte[]>([
-            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true, allows.Partial),
+            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true, allows.Partial, limitSnapshots),
             BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true),
             BackupService.EncodeStart(allows.Stale, run.Timeout),
         ]);

@@ -113,7 +113,7 @@ public static class CallMethod
     /// Reads a backup of all groups in chunks. The request that starts a backup is <c>flags u8 · read timeout in ms
     /// u32</c>, and an empty request on the same connection continues the backup. Response: the next chunk, or nothing
     /// at the end. Flag 1 allows a stale state. With flag 2, the backup counts only after a request that consists of
-    /// that flag alone. Never forwarded.
+    /// that flag alone. Flag 4 omits failed groups, and flag 8 applies the timeout to snapshots too. Never forwarded.
     /// </summary>
     internal const ushort Backup = 21;
 

@@ -18,6 +18,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     private const byte StaleFlag = 1;
     private const byte ConfirmFlag = 2;
     private const byte PartialFlag = 4;
+    private const byte LimitSnapshotsFlag = 8;
 
     // An abandoned download is closed after one to two of these intervals.
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(30);
@@ -34,18 +35,22 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
 
     /// <summary>Encodes the request that starts a download.</summary>
     /// <remarks>
-    /// Nodes before 0.4.0 reject <c>willConfirm</c> as malformed, and nodes before 0.5.0 <c>allowPartial</c>.
+    /// Nodes before 0.4.0 reject <c>willConfirm</c> as malformed, and nodes before 0.5.0 the later flags.
     /// </remarks>
     internal static byte[] EncodeStart(
         bool allowStale,
         TimeSpan readTimeout,
         bool willConfirm = false,
-        bool allowPartial = false
+        bool allowPartial = false,
+        bool limitSnapshots = false
     )
     {
         byte[] body = new byte[StartBytes];
         body[0] = (byte)(
-            (allowStale ? StaleFlag : 0) | (willConfirm ? ConfirmFlag : 0) | (allowPartial ? PartialFlag : 0)
+            (allowStale ? StaleFlag : 0)
+            | (willConfirm ? ConfirmFlag : 0)
+            | (allowPartial ? PartialFlag : 0)
+            | (limitSnapshots ? LimitSnapshotsFlag : 0)
         );
         BinaryPrimitives.WriteUInt32LittleEndian(
             body.AsSpan(1),
@@ -104,7 +109,7 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
 
     private Download Start(Hello caller, ReadOnlySpan<byte> body)
     {
-        if (body.Length != StartBytes || body[0] > (StaleFlag | ConfirmFlag | PartialFlag))
+        if (body.Length != StartBytes || body[0] > (StaleFlag | ConfirmFlag | PartialFlag | LimitSnapshotsFlag))
         {
             throw new RejectedException(
                 RejectReason.Malformed,
@@ -133,6 +138,8 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
             new BackupWriter(runtime, allowStale: (body[0] & StaleFlag) != 0, readTimeout)
             {
                 AllowsPartial = (body[0] & PartialFlag) != 0,
+                SnapshotTimeout =
+                    (body[0] & LimitSnapshotsFlag) != 0 ? WaitTime.Clamp(readTimeout) : Timeout.InfiniteTimeSpan,
             },
             stopping
         )

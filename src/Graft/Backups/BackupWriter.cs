@@ -17,6 +17,9 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
     /// <summary>Whether to omit the groups that can't be captured. The default group is always required.</summary>
     internal bool AllowsPartial { get; init; }
 
+    /// <summary>The longest wait for each group's snapshot.</summary>
+    internal TimeSpan SnapshotTimeout { get; init; } = Timeout.InfiniteTimeSpan;
+
     /// <summary>The description of the backup, or null until the last chunk has been produced.</summary>
     internal BackupInfo? Info { get; private set; }
 
@@ -158,8 +161,22 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
         await Find(id).ReadAsync(consistency, query: null, readTimeout, cancellation);
     }
 
-    private async Task CaptureAsync(GroupId id, CancellationToken cancellation) =>
-        await ContextTasks.WaitAsync(Find(id).TakeSnapshotAsync(), cancellation);
+    private async Task CaptureAsync(GroupId id, CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(SnapshotTimeout, runtime.Clock.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            await ContextTasks.WaitAsync(Find(id).TakeSnapshotAsync(), either.Token);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw new ReadFailedException(
+                RejectReason.None,
+                $"The snapshot of {id} timed out. Increase --timeout, or check the application's state machine."
+            );
+        }
+    }
 
     private async Task<SnapshotReader> OpenAsync(GroupId id)
     {
