@@ -281,10 +281,13 @@ internal sealed partial class GroupActor
         _inbox.InvokeAsync<NodeId?>((done, _) => done.SetResult(_core.Successor));
 
     /// <inheritdoc cref="Leadership.YieldAsync"/>
-    internal Task<string?> YieldLeadershipAsync(NodeId claimant, Term term, TimeSpan delay) =>
+    /// <remarks>Checks before it pauses the write lock, because a refused claimant keeps asking.</remarks>
+    internal async Task<string?> YieldLeadershipAsync(NodeId claimant, Term term, TimeSpan delay) =>
         WriteLock is { Drain: not null } writeLock
-            ? writeLock.PauseForAsync(TimeSpan.MaxValue, _ => _leadership.YieldAsync(claimant, term, delay))
-            : _leadership.YieldAsync(claimant, term, delay);
+            ? await _inbox.InvokeAsync<string?>(
+                (done, now) => done.SetResult(_leadership.WhyNotYield(claimant, term, now))
+            ) ?? await writeLock.PauseForAsync(TimeSpan.MaxValue, _ => _leadership.YieldAsync(claimant, term, delay))
+            : await _leadership.YieldAsync(claimant, term, delay);
 
     /// <inheritdoc cref="Leadership.LastRequested"/>
     internal RequestedTransfer? LastRequestedTransfer => _leadership.LastRequested;

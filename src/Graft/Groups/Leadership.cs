@@ -17,6 +17,9 @@ internal sealed class Leadership(
     TimeSpan electionTimeout
 )
 {
+    private const string TransferInProgress = "another leadership transfer is in progress";
+    private const string ClaimantUnfit = "the leader considers it unreachable or too far behind";
+
     private static readonly CancellationToken Cancelled = new(canceled: true);
 
     private readonly TakeoverBackoff _takeovers = new();
@@ -150,19 +153,12 @@ internal sealed class Leadership(
         string? refusal = await inbox.InvokeAsync<string?>(
             (done, now) =>
             {
-                string? reason =
-                    core.Role != Role.Leader || core.Term != term ? "the leader has just changed"
-                    : _takeovers.Until(claimant) is var until && now < until
-                        ? "it keeps losing leadership after taking over; the leader accepts another takeover in "
-                            + $"{(long)Math.Ceiling((until - now).TotalSeconds)} s"
-                    : Deferral.HasLongWrite ? "the leader is executing a long write"
-                    : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex
-                        ? "a membership change is in progress"
-                    : core.TransferLeadership(claimant, core.TransferTimeout(claimant), isLeaving: false, now) switch
+                string? reason = WhyNotYield(claimant, term, now)
+                    ?? core.TransferLeadership(claimant, core.TransferTimeout(claimant), isLeaving: false, now) switch
                     {
                         TransferRefusal.None => null,
-                        TransferRefusal.InProgress => "another leadership transfer is in progress",
-                        _ => "the leader considers it unreachable or too far behind",
+                        TransferRefusal.InProgress => TransferInProgress,
+                        _ => ClaimantUnfit,
                     };
                 if (reason is null)
                 {
@@ -180,6 +176,18 @@ internal sealed class Leadership(
 
         return refusal;
     }
+
+    /// <summary>Returns why <see cref="YieldAsync"/> would refuse now, or null. Call on the group's turn.</summary>
+    internal string? WhyNotYield(NodeId claimant, Term term, Instant now) =>
+        core.Role != Role.Leader || core.Term != term ? "the leader has just changed"
+        : _takeovers.Until(claimant) is var until && now < until
+            ? "it keeps losing leadership after taking over; the leader accepts another takeover in "
+                + $"{(long)Math.Ceiling((until - now).TotalSeconds)} s"
+        : Deferral.HasLongWrite ? "the leader is executing a long write"
+        : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex ? "a membership change is in progress"
+        : core.IsTransferring ? TransferInProgress
+        : core.IsMemberHalted(claimant) || core.IsStateFarBehind(claimant) ? ClaimantUnfit
+        : null;
 
     // A cancelable wait resumes on the thread that completes the awaited task. This wrapper's task completes on the
     // caller's context instead.

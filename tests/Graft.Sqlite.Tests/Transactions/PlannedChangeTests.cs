@@ -119,6 +119,47 @@ public sealed class PlannedChangeTests
             }
         );
 
+    [Fact]
+    public void A_refused_takeover_does_not_wait_for_the_holder() =>
+        Play(
+            static async (world, at) =>
+            {
+                await using SqlTransaction holder = await at("a").BeginAsync(Locking);
+                GroupActor leader = world.Nodes["a"].Runtime.Find(GraftNode.DefaultGroup)!;
+                TimeSpan began = world.World.Time.Elapsed;
+
+                string? refusal = await leader.YieldLeadershipAsync(world.Nodes["b"].Id, new Term(99), Second);
+
+                Assert.Equal("the leader has just changed", refusal);
+                Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, Second / 10);
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("c")]
+    public void A_leader_that_leaves_on_stop_lets_the_holder_finish(string node) =>
+        ClusterTests.Play(
+            async (world, at) =>
+            {
+                world.Configure += static (name, options) => options.LeaveOnStop = name == "a";
+                await world.StartThreeAsync();
+                GraftNode leaving = world.Nodes["a"];
+                await WriteAsync(at("a"), "CREATE TABLE t(id INTEGER PRIMARY KEY, n); INSERT INTO t VALUES (1, 0)");
+                await WriteAsync(at("a"), "CREATE TABLE item(id INTEGER PRIMARY KEY AUTOINCREMENT, body)");
+                await at("a").SetClusterSettingAsync(ClusterSetting.WriteLock, Limit);
+                Task holder = IncrementSlowlyAsync(world, await at(node).BeginAsync(Locking));
+                Task writing = WriteAsync(at("b"), Add);
+
+                await world.StopAsync("a");
+
+                await holder;
+                await writing;
+                Assert.Equal("2", await QueryAsync(at("b"), Read));
+                Assert.False(at("b").Group.Members.Contains(leaving.Id));
+            }
+        );
+
     private static async Task IncrementSlowlyAsync(MemoryCluster world, SqlTransaction transaction)
     {
         await RunAsync(transaction, Read);
