@@ -112,7 +112,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     /// <returns>The application's last exit code on this machine, or zero if there is none.</returns>
     internal async Task<int> EndProgramAsync()
     {
-        _server?.Node.BeginDraining();
+        _server?.BeginStopping();
         foreach (AppProxy proxy in _proxies)
         {
             await proxy.FinishHandshakesAsync();

@@ -36,9 +36,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
     internal async Task BeginAsync(RequestContext exchange)
     {
         SqlTransactionOptions options = OptionsOf(exchange);
-        SqlTransaction transaction = await database
-            .Named(exchange.Parameters.Find("database"))
-            .BeginAsync(options, exchange.Aborted);
+        SqlTransaction transaction = await BeginAsync(exchange, options, staysOpen: true);
         cluster.SetServedBy(exchange);
         exchange.Response.StatusCode = StatusCodes.Status201Created;
         await exchange.RespondJsonAsync(json =>
@@ -138,9 +136,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             return;
         }
 
-        SqlTransaction begun = await database
-            .Named(exchange.Parameters.Find("database"))
-            .BeginAsync(OptionsOf(exchange), exchange.Aborted);
+        SqlTransaction begun = await BeginAsync(exchange, OptionsOf(exchange), !exchange.Parameters.Has(Commit));
         exchange.SetHeader(NameHeader, NameOf(begun));
         try
         {
@@ -154,6 +150,30 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             exchange.Response.Headers.Remove(NameHeader);
             await begun.RollbackAsync();
             throw;
+        }
+    }
+
+    // A stopping node might cut off a new transaction, or one that still waits for the write lock.
+    private async ValueTask<SqlTransaction> BeginAsync(
+        RequestContext exchange,
+        SqlTransactionOptions options,
+        bool staysOpen
+    )
+    {
+        CancellationToken draining =
+            staysOpen && database.Machine is { } machine ? machine.Remote.Drain.Begun : default;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(draining, exchange.Aborted);
+        try
+        {
+            draining.ThrowIfCancellationRequested();
+            return await database.Named(exchange.Parameters.Find("database")).BeginAsync(options, either.Token);
+        }
+        catch (OperationCanceledException) when (draining.IsCancellationRequested)
+        {
+            throw new RejectedException(
+                RejectReason.Stopping,
+                "this node is stopping; begin the transaction on another node"
+            );
         }
     }
 

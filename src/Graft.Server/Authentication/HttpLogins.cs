@@ -45,6 +45,9 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     /// <summary>Whether authentication is required.</summary>
     internal bool IsOn => authenticator.Unauthenticated is null;
 
+    /// <inheritdoc cref="NodeAuthenticator.PolicyOf"/>
+    internal string Policy => authenticator.Policy;
+
     /// <summary>The reason why this node can't verify users and tokens, or null if it can.</summary>
     internal AccountState? Unavailable => authenticator.Unavailable;
 
@@ -120,9 +123,21 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     internal ValueTask ExpectAccountsAsync(CancellationToken cancellationToken) =>
         authenticator.WaitForAccountsAsync(null, cancellationToken);
 
+    private static bool MayWait(HttpContext context) => context.Features.Get<HeldTime>() is not { HasTimedOut: true };
+
+    private ValueTask WaitForAccountsAsync(HttpContext context, LoginKind? kind)
+    {
+        if (!MayWait(context))
+        {
+            authenticator.EnsureAccountsLoaded(kind);
+        }
+
+        return authenticator.WaitForAccountsAsync(kind, context.RequestAborted);
+    }
+
     private async ValueTask<Caller?> IdentifyCookieAsync(HttpContext context)
     {
-        if (authenticator.Unavailable is not null)
+        if (authenticator.Unavailable is not null && MayWait(context))
         {
             await authenticator.WaitForState(context.RequestAborted);
         }
@@ -140,7 +155,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     // Verifying a proof needs no expensive hashing. Password guessing is throttled as in the native handshake.
     private async ValueTask<Caller?> IdentifyAsync(HttpContext context, RequestProof? proof)
     {
-        await authenticator.WaitForAccountsAsync(proof?.Login.Kind, context.RequestAborted);
+        await WaitForAccountsAsync(context, proof?.Login.Kind);
         if (
             proof?.Login is not { Kind: LoginKind.User or LoginKind.Token or LoginKind.Secret } login
             || !_nonces.IsOurs(proof.Nonce.Span)
@@ -172,7 +187,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
 
     private async ValueTask<Caller?> IdentifyAsync(HttpContext context, (Login Login, string Secret)? credentials)
     {
-        await authenticator.WaitForAccountsAsync(credentials?.Login.Kind, context.RequestAborted);
+        await WaitForAccountsAsync(context, credentials?.Login.Kind);
         if (authenticator.Unauthenticated is { } anonymous)
         {
             return anonymous;

@@ -89,6 +89,17 @@ internal sealed class NodeAuthenticator(
 
     public Credential? Credential => secrets?.Own;
 
+    /// <inheritdoc cref="PolicyOf"/>
+    internal string Policy => PolicyOf(secrets);
+
+    /// <summary>
+    /// Names the node's own part of <see cref="Unauthenticated"/>. Members with equal values grant the same rights.
+    /// </summary>
+    internal static string PolicyOf(SecretFile? secrets) =>
+        secrets is null ? "accounts"
+        : secrets.AllowsAnonymous ? "anonymous"
+        : "login";
+
     public NodeVitals AddFacts(NodeVitals vitals)
     {
         vitals = CredentialFileRules.SecretProblem.Set(vitals, secrets?.FindProblem());

@@ -65,7 +65,7 @@ public sealed partial class GraftServer
         );
 
         MembersFile? members = _options.DataDirectory is { } directory ? MembersFile.Read(directory) : null;
-        builder.Services.AddSingleton(_ => new StartupRelay(members, _gate, port));
+        builder.Services.AddSingleton(_ => new StartupRelay(members, _gate, port, _secrets));
         WebApplication web = builder.Build();
         web.UseWhen(IsUpgrade, static upgraded => upgraded.UseWebSockets());
         StartupRelay relay = web.Services.GetRequiredService<StartupRelay>();

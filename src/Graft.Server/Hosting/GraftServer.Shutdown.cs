@@ -7,14 +7,23 @@ public sealed partial class GraftServer
 {
     private static readonly TimeSpan LastBytesTimeout = TimeSpan.FromSeconds(1);
 
+    private ShutdownDeadline? _deadline;
+
+    /// <summary>Makes the node unready. The time until disposal counts toward the shutdown's deadline.</summary>
+    internal ShutdownDeadline BeginStopping()
+    {
+        _node?.BeginDraining();
+        return _deadline ??= new ShutdownDeadline(_options, _archive is not null, _time);
+    }
+
     // Stop the web server last: other nodes connect through the shared port, and a leader must transfer leadership
     // first.
     private async Task StopAsync()
     {
         Exception? failure = null;
         _timeline.Add("stopped", "the node is shutting down");
-        _node?.BeginDraining();
-        await AttemptAsync(() => _drain.RunAsync(_api?.Services, _time));
+        ShutdownDeadline deadline = BeginStopping();
+        await AttemptAsync(() => _drain.RunAsync(_api?.Services, _time, deadline));
         await _ended.CancelAsync();
         await AttemptAsync(() => _reauthorizing);
         await AttemptAsync(() => _savingMembers);
@@ -23,14 +32,16 @@ public sealed partial class GraftServer
         await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
         await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));
+        _database?.Machine.Remote.Drain.Timeout = deadline.LimitTransactions(_options.DrainTimeout);
         await AttemptAsync(async () => await (_node?.DisposeAsync() ?? ValueTask.CompletedTask));
         _timeline.Close();
         await AttemptAsync(async () =>
         {
             // A client that hasn't read a response by now never will. Wait only for the last bytes of the other
             // responses.
+            TimeSpan left = deadline.Limit(_options.DrainTimeout);
             using var timeout = new CancellationTokenSource(
-                _gate.Count() == default ? _options.DrainTimeout : LastBytesTimeout,
+                _gate.Count() == default && left > LastBytesTimeout ? left : LastBytesTimeout,
                 _time
             );
             await _web.StopAsync(timeout.Token);

@@ -72,6 +72,11 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
+        if (context.Request.Headers.ContainsKey(HranaForwarder.ForwardedHeader))
+        {
+            context.Response.Headers[HranaForwarder.PolicyHeader] = _logins.Policy;
+        }
+
         if (!_gate.TryEnter(out bool isLate))
         {
             context.Response.Headers.Connection = "close";

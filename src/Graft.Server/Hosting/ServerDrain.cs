@@ -10,8 +10,7 @@ internal sealed class ServerDrain(
     ConnectionLimiter connections
 )
 {
-    // A queue for the write lock extends each wait up to this many drain timeouts after the shutdown began. At the
-    // default, that fits into the 30 s that the CLI and the deployment files allow.
+    // A queue for the write lock extends each wait up to this many drain timeouts after the shutdown began.
     private const int TransactionTimeoutsMax = 3;
     private const int RequestTimeoutsMax = 4;
 
@@ -21,24 +20,21 @@ internal sealed class ServerDrain(
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
     private TimeProvider _time = TimeProvider.System;
-    private long _began;
 
     /// <summary>Drains the server, and closes the gate.</summary>
     /// <param name="services">The API's services, or null if the server hasn't started.</param>
     /// <param name="time">The clock for the stop delay and the drain timeout.</param>
-    internal async Task RunAsync(ApiServices? services, TimeProvider time)
+    /// <param name="deadline">Limits all waits.</param>
+    internal async Task RunAsync(ApiServices? services, TimeProvider time, ShutdownDeadline deadline)
     {
-        (_time, _began) = (time, time.GetTimestamp());
+        _time = time;
         gate.BeginDraining();
         if (services?.Cluster.Node is { Failed.IsCompleted: false, Removed.IsCompleted: false })
         {
-            await FinishTransactionsAsync(services);
-            await ClosePortAsync(services.Cluster);
-            await (
-                _time.GetElapsedTime(_began) / RequestTimeoutsMax < options.DrainTimeout
-                    ? WaitAsync(() => gate.Count().Late == 0, () => services.Relay.IsBusy, RequestTimeoutsMax)
-                    : PollAsync(() => gate.Count().Late == 0, QuietTime, _time)
-            );
+            await FinishTransactionsAsync(services, deadline);
+            await ClosePortAsync(services, deadline);
+            await WaitAsync(() => gate.Count().Late == 0, () => services.Relay.IsBusy, RequestTimeoutsMax, deadline);
+            await PollAsync(() => gate.Count().Late == 0, deadline.Limit(QuietTime), _time);
             gate.Close();
             return;
         }
@@ -47,41 +43,47 @@ internal sealed class ServerDrain(
         services?.Database.Machine?.Remote.Drain.Begin();
         services?.Sockets.AbandonTransactions();
         await gate.EndStreamsAsync();
-        await WaitAsync(() => gate.Count() == default, static () => false, timeoutsMax: 0);
+        await WaitAsync(() => gate.Count() == default, static () => false, timeoutsMax: 0, deadline);
     }
 
     // The port stays open, because a transaction's requests can arrive on new connections.
-    private async Task FinishTransactionsAsync(ApiServices services)
+    private async Task FinishTransactionsAsync(ApiServices services, ShutdownDeadline deadline)
     {
         services.Relay.IsDraining = true;
 
         // Kubernetes removes an endpoint while the node is stopping, not before, so requests keep arriving.
-        await Task.Delay(options.StopDelay, _time, CancellationToken.None);
+        await Task.Delay(deadline.LimitTransactions(options.StopDelay), _time, CancellationToken.None);
         SqliteStateMachine? machine = services.Database.Machine;
         machine?.Remote.Drain.Begin();
         await gate.EndStreamsAsync();
         await WaitAsync(
             () => gate.Count().Early == 0 && !services.Streams.HasTransactions && machine?.Remote.Drain.IsIdle != false,
             () => HasPeers(services.Cluster) && machine?.Transactions.HasWaiters == true,
-            TransactionTimeoutsMax
+            TransactionTimeoutsMax,
+            deadline
         );
         services.Sockets.AbandonTransactions();
     }
 
-    private async Task ClosePortAsync(ClusterView cluster)
+    private async Task ClosePortAsync(ApiServices services, ShutdownDeadline deadline)
     {
         // Clients must be able to connect to the leader while the last requests finish. An idle node keeps leading
         // until it stops, so that it uploads its last entries to the archive.
         if (gate.Count().Late > 0)
         {
-            await cluster.Node.StepDownAsync();
+            services.Database.Machine?.Remote.Drain.Timeout = deadline.LimitTransactions(options.DrainTimeout);
+            Task transfer = services.Cluster.Node.StepDownAsync();
+            if (await PollAsync(() => transfer.IsCompleted, deadline.Limit(TimeSpan.MaxValue), _time))
+            {
+                await transfer;
+            }
         }
 
-        bool expectsRequests = HasPeers(cluster) && gate.IdleFor < QuietTime;
+        bool expectsRequests = HasPeers(services.Cluster) && gate.IdleFor < QuietTime;
         if (expectsRequests && socket.TryStopHandshakes())
         {
             await Task.Delay(ListenSocket.HandshakeTime, TimeProvider.System, CancellationToken.None);
-            await PollAsync(() => !socket.HasBacklog, QuietTime, TimeProvider.System);
+            await PollAsync(() => !socket.HasBacklog, deadline.Limit(QuietTime), TimeProvider.System);
         }
 
         socket.Close();
@@ -90,7 +92,7 @@ internal sealed class ServerDrain(
             await Task.Delay(PollInterval, TimeProvider.System, CancellationToken.None);
             await PollAsync(
                 () => Array.TrueForAll(connections.List(), static each => each.Requests + each.Settled > 0),
-                QuietTime,
+                deadline.Limit(QuietTime),
                 TimeProvider.System
             );
         }
@@ -101,14 +103,14 @@ internal sealed class ServerDrain(
     private static bool HasPeers(ClusterView cluster) => cluster.Group.Members.Members.Length > 1;
 
     // Waits for one drain timeout, and for another one whenever work was queued during the last one.
-    private async Task WaitAsync(Func<bool> isDone, Func<bool> isQueued, int timeoutsMax)
+    private async Task WaitAsync(Func<bool> isDone, Func<bool> isQueued, int timeoutsMax, ShutdownDeadline deadline)
     {
-        TimeSpan timeout = options.DrainTimeout;
+        TimeSpan timeout = deadline.LimitTransactions(options.DrainTimeout);
         bool wasQueued = false;
         while (timeout > TimeSpan.Zero && !await PollAsync(Check, timeout, _time) && wasQueued)
         {
-            TimeSpan left = (options.DrainTimeout * timeoutsMax) - _time.GetElapsedTime(_began);
-            (timeout, wasQueued) = (left < timeout ? left : timeout, false);
+            TimeSpan left = (options.DrainTimeout * timeoutsMax) - deadline.Elapsed;
+            (timeout, wasQueued) = (deadline.LimitTransactions(left < timeout ? left : timeout), false);
         }
 
         bool Check()

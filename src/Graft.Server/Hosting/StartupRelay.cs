@@ -10,7 +10,9 @@ namespace Graft.Server;
 /// <param name="members">The members as of the node's last run, if it had one.</param>
 /// <param name="gate">Admits requests.</param>
 /// <param name="network">Opens connections.</param>
-internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetwork network) : IDisposable
+/// <param name="secrets">This node's cluster secret, if any.</param>
+internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetwork network, SecretFile? secrets)
+    : IDisposable
 {
     private readonly NodeAddress[] _peers = [.. members?.Members.Skip(1).Select(static each => each.Address) ?? []];
     private readonly HranaForwarder _forwarder = new(members?.Cluster ?? "", network);
@@ -27,7 +29,7 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
         {
             using var body = new StreamContent(context.Request.Body);
             body.Headers.ContentLength = context.Request.ContentLength;
-            return await _forwarder.ChooseAsync(_peers) is { } address
+            return await _forwarder.ChooseAsync(_peers, NodeAuthenticator.PolicyOf(secrets)) is { } address
                 && await _forwarder.TryForwardAsync(context, body, address, canRunHere: false);
         }
         catch (HranaException lost)

@@ -1,3 +1,5 @@
+using System.Net.Http.Headers;
+using Graft.Network;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -35,7 +37,11 @@ internal static class StartupResponses
         TimeProvider time
     )
     {
-        if (!gate.IsStarting() || !(IsLibsql(context) || IsForData(context.Request.Path.Value ?? "")))
+        if (
+            !gate.IsStarting()
+            || UsesSecret(context.Request)
+            || !(IsLibsql(context) || IsForData(context.Request.Path.Value ?? ""))
+        )
         {
             return;
         }
@@ -46,7 +52,19 @@ internal static class StartupResponses
         {
             await Task.Delay(PollInterval, time, context.RequestAborted);
         }
+
+        if (!IsLibsql(context))
+        {
+            TimeSpan held = time.GetElapsedTime(began);
+            context.Features.Set(new HeldTime(held, HasTimedOut: held >= timeout));
+        }
     }
+
+    // The cluster secret needs no current accounts, so that an operator can use a node that never catches up.
+    private static bool UsesSecret(HttpRequest request) =>
+        AuthenticationHeaderValue.TryParse(request.Headers.Authorization, out AuthenticationHeaderValue? header)
+        && header.Scheme == RequestProof.Scheme
+        && RequestProof.TryRead(header.Parameter) is { Login.Kind: LoginKind.Secret };
 
     private static bool IsLibsql(HttpContext context) =>
         context.WebSockets.IsWebSocketRequest
@@ -61,8 +79,10 @@ internal static class StartupResponses
     {
         try
         {
-            TimeSpan? timeout = QueryParameters.Parse(request.QueryString.Value ?? "").Duration("timeout");
-            return timeout > TimeSpan.Zero ? timeout.Value : defaultTimeout;
+            TimeSpan timeout = RpcApi.IsAt(request.Path.Value ?? "")
+                ? RpcCall.TimeoutOf(request)
+                : QueryParameters.Parse(request.QueryString.Value ?? "").Duration("timeout");
+            return timeout > TimeSpan.Zero ? timeout : defaultTimeout;
         }
         catch (RequestRefusedException)
         {

@@ -9,5 +9,8 @@ internal sealed record HranaClient(Caller Caller, (string User, string Address) 
     /// <summary>Set for a stream on a WebSocket.</summary>
     internal ILockWaiter? Waiter { get; init; }
 
+    /// <summary>For a stream on a WebSocket, canceled once the node refuses new transactions.</summary>
+    internal CancellationToken Stopping { get; init; }
+
     internal static HranaClient Of(RequestContext exchange) => new(exchange.Caller, exchange.Asker, exchange.Share);
 }

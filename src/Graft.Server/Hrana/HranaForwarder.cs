@@ -16,6 +16,9 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
     /// <summary>Marks a forwarded request, to prevent loops. The value is the sender's cluster ID.</summary>
     internal const string ForwardedHeader = "X-Graft-Relayed";
 
+    /// <summary>A response header with the login policy. It also confirms that the cluster ID was checked.</summary>
+    internal const string PolicyHeader = "X-Graft-Relay-Policy";
+
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(3);
     private static readonly HttpRequestOptionsKey<NodeAddress> AddressOption = new("place");
     private static readonly string[] Sent = ["Authorization", "X-Libsql-Client-Version", IdempotencyKey.Header];
@@ -104,6 +107,11 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
         {
             return false;
         }
+        catch (OperationCanceledException canceled) when (canceled.InnerException is TimeoutException)
+        {
+            // Only connecting has a timeout.
+            return false;
+        }
         catch (Exception lost) when (lost is HttpRequestException or IOException && !context.Response.HasStarted)
         {
             throw new HranaException(
@@ -136,14 +144,18 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
     }
 
     /// <summary>Returns the first node that is ready, or else the first that is running, or null.</summary>
-    internal async Task<NodeAddress?> ChooseAsync(IReadOnlyList<NodeAddress> addresses)
+    /// <remarks>
+    /// The node must confirm our cluster and login policy. An outdated address may belong to any server, and policies
+    /// differ while authentication is being enabled. Nodes before 0.5.0 confirm neither.
+    /// </remarks>
+    internal async Task<NodeAddress?> ChooseAsync(IReadOnlyList<NodeAddress> addresses, string policy)
     {
         // During a leadership transfer, no node may be ready.
         foreach (string probe in (string[])["/readyz", "/health"])
         {
             foreach (NodeAddress address in addresses)
             {
-                if (await PassesAsync(address, probe))
+                if (await PassesAsync(address, probe, policy))
                 {
                     return address;
                 }
@@ -153,14 +165,16 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
         return null;
     }
 
-    private async Task<bool> PassesAsync(NodeAddress address, string probe)
+    private async Task<bool> PassesAsync(NodeAddress address, string probe, string policy)
     {
         using HttpRequestMessage request = CreateRequest(HttpMethod.Get, address, probe);
         using var timeout = new CancellationTokenSource(ConnectMax);
         try
         {
             using HttpResponseMessage response = await _client.SendAsync(request, timeout.Token);
-            return response.IsSuccessStatusCode;
+            return response.IsSuccessStatusCode
+                && response.Headers.NonValidated.TryGetValues(PolicyHeader, out var confirmed)
+                && confirmed.ToString() == policy;
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {

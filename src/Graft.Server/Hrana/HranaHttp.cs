@@ -139,7 +139,7 @@ internal sealed class HranaHttp(
                 staysOpen
                 && relay.IsDraining
                 && (pipeline.Baton is null || PortableState.Read(pipeline.Baton, client.Caller.Name) is not null)
-                && await relay.TryPlaceElsewhereAsync(exchange, body)
+                && await relay.TryPlaceElsewhereAsync(exchange, body, logins.Policy)
             )
             {
                 return;

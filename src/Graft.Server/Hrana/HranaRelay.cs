@@ -22,7 +22,7 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
     /// <summary>Forwards the first request of a stream to the leader, or else to another voter.</summary>
     /// <returns>False if no node accepted the request, in which case it had no effect.</returns>
     /// <exception cref="HranaException">The response was lost.</exception>
-    internal async Task<bool> TryPlaceElsewhereAsync(RequestContext exchange, ReadOnlyMemory<byte> body)
+    internal async Task<bool> TryPlaceElsewhereAsync(RequestContext exchange, ReadOnlyMemory<byte> body, string policy)
     {
         if (exchange.Request.Headers.ContainsKey(HranaForwarder.ForwardedHeader))
         {
@@ -36,7 +36,7 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
             orderby member.Id != status.Leader, !cluster.IsReachable(status, member.Id)
             select cluster.Find(status, member.Id);
         using var content = new ReadOnlyMemoryContent(body);
-        return await _forwarder.ChooseAsync([.. voters.OfType<NodeAddress>()]) is { } address
+        return await _forwarder.ChooseAsync([.. voters.OfType<NodeAddress>()], policy) is { } address
             && await _forwarder.TryForwardAsync(exchange.Http, content, address, canRunHere: true);
     }
 

@@ -55,6 +55,18 @@ internal sealed record HranaRequest(HranaKind Kind)
             .Select(static step => step.Statement.Text)
             .Append(Statement?.Text ?? Text)
             .Any(text => text.Sql is { } sql ? KeyedSql.MayWrite(sql.Span, hasState) : hasState && text.Id is not null);
+
+    /// <summary>Whether the request begins a transaction without ending it. Stored texts must be resolved.</summary>
+    internal bool LeavesTransactionOpen() =>
+        Kind != HranaKind.Describe
+        && Steps
+            .Select(static step => step.Statement.Text)
+            .Append(Statement?.Text ?? Text)
+            .SelectMany(static text => text.Sql is { } sql ? SqlStatement.FromUtf8(sql).Split() : [])
+            .Select(static statement => StatementInfo.Of(statement.Sql))
+            .Where(static info => info.IsControl)
+            .Select(static info => info.Kind is StatementKind.Begin or StatementKind.Savepoint)
+            .LastOrDefault();
 }
 
 /// <summary>A SQL text, given either inline or by the ID from an earlier <c>store_sql</c> request.</summary>

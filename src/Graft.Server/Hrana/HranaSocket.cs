@@ -11,12 +11,14 @@ namespace Graft.Server;
 /// <param name="resources">The resources shared by all streams.</param>
 /// <param name="logins">Authenticates the client.</param>
 /// <param name="isProtobuf">Whether messages are in protobuf rather than JSON.</param>
+/// <param name="stopping">Canceled when the server stops.</param>
 internal sealed class HranaSocket(
     WebSocket socket,
     RequestContext exchange,
     HranaResources resources,
     HttpLogins logins,
-    bool isProtobuf
+    bool isProtobuf,
+    CancellationToken stopping
 ) : IAsyncDisposable
 {
     private const int ChunkBytes = 16 * 1024;
@@ -46,8 +48,7 @@ internal sealed class HranaSocket(
 
     /// <summary>Serves the socket until the client or the server closes the connection.</summary>
     /// <param name="mayFinish">Returns whether a stopping server still waits for transactions.</param>
-    /// <param name="stopping">Canceled when the server stops.</param>
-    internal async Task RunAsync(Func<bool> mayFinish, CancellationToken stopping)
+    internal async Task RunAsync(Func<bool> mayFinish)
     {
         Task stop = Task.CompletedTask;
         bool isOver = false;
@@ -243,7 +244,7 @@ internal sealed class HranaSocket(
         // A client can switch tokens by sending another hello. Open streams then write with the new token.
         _sender = caller!.Sender;
         exchange.Admit(caller with { GetSender = () => _sender });
-        _client = HranaClient.Of(exchange);
+        _client = HranaClient.Of(exchange) with { Stopping = stopping };
         _streams ??= new SocketStreams(resources, resources.TextsFor(_client), _outstanding, _aborted.Token);
         await SendAsync(static writer => writer.WriteHello(null));
     }

@@ -66,8 +66,9 @@ internal sealed class HranaSockets(HranaResources resources, HttpLogins logins, 
             exchange,
             resources,
             logins,
-            isProtobuf: version == Versions[0]
+            isProtobuf: version == Versions[0],
+            stopping
         );
-        await served.RunAsync(() => _mayFinish, stopping);
+        await served.RunAsync(() => _mayFinish);
     }
 }

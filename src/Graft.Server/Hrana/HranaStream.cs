@@ -8,9 +8,15 @@ namespace Graft.Server;
 /// <param name="client">The stream's owner.</param>
 internal sealed class HranaStream(HranaResources resources, HranaClient client) : IAsyncDisposable
 {
+    private static readonly HranaError Refusal = new(
+        "this node is stopping, so the transaction was not started; reconnect and retry",
+        "SQLITE_BUSY"
+    );
+
     private readonly ResponseMemoryLease _lease = resources.ResponseLeaseFor(client);
     private ISqlConnection? _connection;
     private bool _hasRun;
+    private bool _hasRefused;
 
     /// <summary>Whether no transaction is open.</summary>
     internal bool IsAutocommit => _connection?.IsAutocommit ?? true;
@@ -61,6 +67,10 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         }
     }
 
+    // The refusal is permanent. Otherwise, statements that were pipelined behind BEGIN would commit one by one.
+    private bool Refuses(HranaRequest request) =>
+        _hasRefused |= client.Stopping.IsCancellationRequested && IsAutocommit && request.LeavesTransactionOpen();
+
     private ISqlConnection BeginRequest()
     {
         ISqlConnection connection = Connection;
@@ -93,6 +103,12 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
     {
         try
         {
+            if (Refuses(request))
+            {
+                writer.WriteError(Refusal, id);
+                return;
+            }
+
             // Requests that return no rows, such as COMMIT, still run.
             if (
                 writer.IsFull
@@ -161,6 +177,12 @@ internal sealed class HranaStream(HranaResources resources, HranaClient client) 
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
+        if (Refuses(new HranaRequest(HranaKind.OpenCursor) { Steps = steps }))
+        {
+            yield return new HranaEntry(0, StepOutcome.Failed(Refusal), HranaEntry.End);
+            yield break;
+        }
+
         await foreach (HranaEntry entry in HranaBatch.StreamAsync(BeginRequest(), steps, cancellation))
         {
             yield return entry;

@@ -67,9 +67,12 @@ internal sealed class RequestContext(
     /// <summary>Canceled when the client disconnects.</summary>
     internal CancellationToken Aborted => context.RequestAborted;
 
-    /// <summary>The timeout of the whole request.</summary>
+    /// <summary>The timeout of the whole request, less the time that it was held at startup.</summary>
     internal TimeSpan Timeout =>
-        parameters.Duration("timeout") is { } timeout && timeout > TimeSpan.Zero ? timeout : options.DefaultTimeout;
+        HeldTime.Deduct(
+            context,
+            parameters.Duration("timeout") is { } timeout && timeout > TimeSpan.Zero ? timeout : options.DefaultTimeout
+        );
 
     /// <summary>The elapsed time, if the client requested timings.</summary>
     internal TimeSpan? Elapsed => parameters.Has("timings") ? TimeProvider.System.GetElapsedTime(_began) : null;

@@ -98,7 +98,8 @@ internal static class RpcCall
             'n' => 1.0 / TimeSpan.NanosecondsPerTick,
             _ => 0,
         };
-        return TimeSpan.FromTicks((long)Math.Round(Math.Min(count * ticksPerUnit, TimeoutMax.Ticks) * 0.9));
+        var timeout = TimeSpan.FromTicks((long)Math.Round(Math.Min(count * ticksPerUnit, TimeoutMax.Ticks) * 0.9));
+        return HeldTime.Deduct(request.HttpContext, timeout);
     }
 
     private static void WriteStatus(HttpResponse response, RpcException failure)

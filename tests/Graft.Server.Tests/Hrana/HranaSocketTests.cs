@@ -142,9 +142,9 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     }
 
     [Fact]
-    public async Task A_stopping_server_lets_a_transaction_finish_and_sends_a_close_reason()
+    public async Task A_stopping_server_finishes_open_transactions_and_refuses_new_ones()
     {
-        SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
             options.DrainTimeout = HangLimit.Duration
         );
         using ClientWebSocket socket = await ConnectAsync(server, "hrana2");
@@ -155,7 +155,30 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
         await SendAsync(socket, Execute(2, """{"sql":"BEGIN"}"""));
         await ReceiveAsync(socket);
 
-        Task stopped = server.DisposeAsync().AsTask();
+        Task stopped = server.Server.DisposeAsync().AsTask();
+        await Poll.UntilAsync(() => server.Server.Database.Machine.Remote.Drain.Begun.IsCancellationRequested);
+        foreach (
+            string path in (string[])["/api/v1/transactions", "/db/request?tx=begin", "/db/request?tx=begin&commit"]
+        )
+        {
+            string expected = path.EndsWith("commit", StringComparison.Ordinal) ? "200 " : "503 this node is stopping";
+            Assert.StartsWith(
+                expected,
+                await server.Client.PostAsync(path, """["SELECT 1"]"""),
+                StringComparison.Ordinal
+            );
+        }
+
+        await SendAsync(socket, Request(1, """{"type":"open_stream","stream_id":2}"""));
+        await ReceiveAsync(socket);
+        List<string?> errors = [];
+        foreach (string sql in (string[])["SELECT 1", "BEGIN; SELECT 1; COMMIT", "BEGIN", "CREATE TABLE t(a)"])
+        {
+            await SendAsync(socket, Request(2, $$"""{"type":"sequence","stream_id":2,"sql":"{{sql}}"}"""));
+            errors.Add((string?)(await ReceiveAsync(socket))["error"]?["code"]);
+        }
+
+        Assert.Equal([null, null, "SQLITE_BUSY", "SQLITE_BUSY"], errors);
         foreach (string sql in (string[])["CREATE TABLE t(a)", "COMMIT"])
         {
             await SendAsync(socket, Execute(3, $$"""{"sql":"{{sql}}"}"""));

@@ -44,6 +44,35 @@ public sealed class StartupResponsesTests
         Assert.Equal(seconds, clock.GetTimestamp());
     }
 
+    [Theory]
+    [InlineData("/db/execute", 3, 17_000)]
+    [InlineData("/db/execute", 99, 1)]
+    [InlineData("/graft.v1.Group/Write", 15, 3_000)]
+    [InlineData("/v2/pipeline", 3, 20_000)]
+    public async Task The_wait_counts_toward_the_timeout(string path, int startSeconds, int leftMilliseconds)
+    {
+        var clock = new SteppingClock();
+        var options = new ServerOptions { Listen = new NodeAddress("127.0.0.1", 0) };
+        using var gate = new RequestGate(options) { IsStarting = () => clock.GetTimestamp() < startSeconds };
+        var context = new DefaultHttpContext { Request = { Path = path, QueryString = new("?timeout=20s") } };
+        context.Request.Headers["grpc-timeout"] = "20S";
+
+        await StartupResponses.HoldAsync(context, gate, options.DefaultTimeout, clock);
+
+        var budget = new MemoryBudget(1 << 20);
+        using var exchange = new RequestContext(
+            context,
+            QueryParameters.Parse("?timeout=20s"),
+            options,
+            budget,
+            budget,
+            new RequestPacer(1 << 20, clock),
+            null
+        );
+        TimeSpan left = RpcApi.IsAt(path) ? RpcCall.TimeoutOf(context.Request) : exchange.Timeout;
+        Assert.Equal(TimeSpan.FromMilliseconds(leftMilliseconds), left);
+    }
+
     [Fact]
     public async Task A_restarting_node_forwards_libsql_requests_only_to_its_own_cluster()
     {
@@ -59,7 +88,7 @@ public sealed class StartupResponsesTests
             var self = new NodeAddress("127.0.0.1", 0);
             using var gate = new RequestGate(new ServerOptions { Listen = self });
             var members = new MembersFile("", cluster, [("n1", self), ("n2", peer.Server.Address)]);
-            using var relay = new StartupRelay(members, gate, new SocketNetwork());
+            using var relay = new StartupRelay(members, gate, new SocketNetwork(), secrets: null);
             using var request = new MemoryStream("""{"requests":[]}"""u8.ToArray());
             using var response = new MemoryStream();
             var context = new DefaultHttpContext
