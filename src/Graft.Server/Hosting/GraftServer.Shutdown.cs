@@ -26,9 +26,8 @@ public sealed partial class GraftServer
         await AttemptAsync(() => _drain.RunAsync(_api?.Services, _time, deadline));
         await _ended.CancelAsync();
         await AttemptAsync(() => _reauthorizing);
-        await AttemptAsync(() => _savingMembers);
         await AttemptAsync(() => _agreeing);
-        await AttemptAsync(() => _inviting);
+        await AttemptAsync(() => _trackingMembers);
         await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
         await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));

@@ -52,8 +52,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     private Task? _stopping;
     private Task _reauthorizing = Task.CompletedTask;
     private Task _agreeing = Task.CompletedTask;
-    private Task _inviting = Task.CompletedTask;
-    private Task _savingMembers = Task.CompletedTask;
+    private Task _trackingMembers = Task.CompletedTask;
 
     private GraftServer(ServerOptions options, SharedPort port, IPAddress ip)
     {
@@ -383,10 +382,10 @@ public sealed partial class GraftServer : IAsyncDisposable
         ServerParts parts = seams.Parts with { WebMeters = _web.Services.GetService<IMeterFactory>() };
         Volatile.Write(ref _api, new HttpApi(_options, cluster, database, alarms, _gate, logins, console, parts));
         await MembersFile.WriteAsync(cluster);
-        _savingMembers = MembersFile.KeepAsync(cluster, TimeProvider.System, _ended.Token);
         var check = new JoinCheck(cluster, port, authenticator.Credential, _options.Join);
         OtherCluster = check.Found;
-        _inviting = Task.WhenAll(
+        _trackingMembers = Task.WhenAll(
+            MembersFile.KeepAsync(cluster, TimeProvider.System, _ended.Token),
             new SeedNotifier(cluster, port, authenticator.Credential, _options.Join).RunAsync(
                 TimeProvider.System,
                 _ended.Token
