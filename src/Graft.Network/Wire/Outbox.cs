@@ -26,6 +26,9 @@ internal sealed class Outbox
     private const int KeptBytesMax = 512 << 10;
     private const int NoFrame = -1;
 
+    // Fits in any socket's send buffer, including the overhead of TLS.
+    private const int UnreadBytesMax = 4 << 10;
+
     private readonly Lock _gate = new();
     private readonly AsyncSignal _signal = new() { Work = LoopWork.Short };
     private readonly TimeProvider _time;
@@ -42,6 +45,7 @@ internal sealed class Outbox
     private ulong _position;
     private ulong _taken;
     private ulong _reportedDurable;
+    private string? _writeError;
 
     internal Outbox(int bytesMax, TimeProvider time) => (_bytesMax, _time) = (bytesMax, time);
 
@@ -160,6 +164,59 @@ internal sealed class Outbox
         WakeIf(wakes);
     }
 
+    /// <summary>
+    /// Like <see cref="Flush"/>, but writes on this thread if the loop is idle and the write can't block. Thread-safe.
+    /// </summary>
+    /// <param name="output">The loop's connection.</param>
+    /// <param name="received">A stream position up to which the other side has read.</param>
+    internal async Task FlushHereAsync(PipeWriter output, ulong received)
+    {
+        ReadOnlyMemory<byte> frames = default;
+        bool isTaken;
+        lock (_gate)
+        {
+            isTaken = _position - received <= UnreadBytesMax && TakeWaiter_NeedsLock() && TryTake(out frames, out _);
+        }
+
+        if (!isTaken)
+        {
+            Flush();
+            return;
+        }
+
+        string? error = "The remote side closed the connection.";
+        try
+        {
+            if (await output.WriteAsync(frames) is { IsCompleted: false, IsCanceled: false })
+            {
+                EndWrite();
+                error = null;
+            }
+        }
+        catch (Exception exception) when (ConnectionFaults.Is(exception))
+        {
+            error = exception.Message;
+        }
+        finally
+        {
+            ReturnToLoop(error);
+        }
+    }
+
+    private void ReturnToLoop(string? error)
+    {
+        bool wakes;
+        lock (_gate)
+        {
+            _writeError = error;
+            _isClosed |= error is not null;
+            wakes = _isClosed || _filled > 0;
+            _isLoopWaiting = !wakes;
+        }
+
+        WakeIf(wakes);
+    }
+
     /// <summary>Adds a message to the current batch. Thread-safe.</summary>
     /// <returns>
     /// False if the message is too large or the outbox is full or closed, in which case nothing was queued.
@@ -246,7 +303,7 @@ internal sealed class Outbox
                 }
                 else if (isClosed)
                 {
-                    return null;
+                    return _writeError;
                 }
                 else
                 {
