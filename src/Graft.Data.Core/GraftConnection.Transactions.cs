@@ -192,8 +192,9 @@ public sealed partial class GraftConnection
     {
         try
         {
-            var session = new Session(cluster, _memory);
+            Session session = _enlistment.CreateSession(cluster, _memory, ambient);
             _enlistment.Enlist(ambient, session, Session.TimeoutOf(DefaultTimeout));
+            _memory = session.Memory;
             return session;
         }
         catch
@@ -217,7 +218,7 @@ public sealed partial class GraftConnection
             throw new InvalidOperationException("GraftConnection does not support nested transactions.");
         }
 
-        if (_enlistment.Current is not null)
+        if (IsEnlisted)
         {
             throw new InvalidOperationException(
                 "The connection can't begin a transaction while it is enlisted in one. Use the TransactionScope alone, "

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Globalization;
 
 namespace Graft.Data;
 
@@ -40,14 +41,27 @@ public sealed class GraftDataAdapter : DbDataAdapter
         int maxRecords
     )
     {
-        (dataReader as GraftDataReader)?.ReportsColumnTypes = true;
+        (dataReader as GraftDataReader)?.CreateFillCheck = result =>
+        {
+            string source = result == 0 ? srcTable : srcTable + result.ToString(CultureInfo.InvariantCulture);
+            DataTableMapping? mapping = MappingAt(TableMappings.IndexOf(source));
+            return dataSet.Tables[mapping?.DataSetTable ?? source] is { } table
+                ? new FillCheck(dataReader, table, mapping)
+                : null;
+        };
         return base.Fill(dataSet, srcTable, dataReader, startRecord, maxRecords);
     }
 
     /// <inheritdoc/>
     protected override int Fill(DataTable[] dataTables, IDataReader dataReader, int startRecord, int maxRecords)
     {
-        (dataReader as GraftDataReader)?.ReportsColumnTypes = true;
+        (dataReader as GraftDataReader)?.CreateFillCheck = result =>
+        {
+            DataTable table = dataTables[result];
+            return new FillCheck(dataReader, table, MappingAt(TableMappings.IndexOfDataSetTable(table.TableName)));
+        };
         return base.Fill(dataTables, dataReader, startRecord, maxRecords);
     }
+
+    private DataTableMapping? MappingAt(int index) => index < 0 ? null : TableMappings[index];
 }

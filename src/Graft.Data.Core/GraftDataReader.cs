@@ -26,9 +26,10 @@ public sealed class GraftDataReader : DbDataReader
     ) => (_connection, _cursor, _behavior, _closed) = (connection, cursor, behavior, closed);
 
     /// <summary>
-    /// Whether <see cref="GetFieldType"/> describes the whole column, as a data adapter assumes, instead of one value.
+    /// Set by a data adapter, and creates the check for the result with an index. <see cref="GetFieldType"/> then
+    /// describes the whole column, as the adapter assumes, instead of one value.
     /// </summary>
-    internal bool ReportsColumnTypes { get; set; }
+    internal Func<int, FillCheck?>? CreateFillCheck { get; set; }
 
     /// <inheritdoc/>
     public override int Depth => 0;
@@ -120,7 +121,7 @@ public sealed class GraftDataReader : DbDataReader
         DynamicallyAccessedMemberTypes.PublicProperties | DynamicallyAccessedMemberTypes.PublicFields
     )]
     public override Type GetFieldType(int ordinal) =>
-        ReportsColumnTypes ? ResultRows.TypeOf(Profile().CommonKind(ordinal)) : Rows().GetFieldType(ordinal);
+        CreateFillCheck is not null ? ResultRows.TypeOf(Profile().CommonKind(ordinal)) : Rows().GetFieldType(ordinal);
 
     /// <inheritdoc/>
     public override bool IsDBNull(int ordinal) => Rows().IsDBNull(ordinal);
@@ -201,8 +202,19 @@ public sealed class GraftDataReader : DbDataReader
         for (int ordinal = 0; ordinal < count; ordinal++)
         {
             values[ordinal] = rows.GetValue(ordinal);
+            if (
+                rows.Profile is { IsSample: true } sample
+                && FillCheck.IsLossy(values[ordinal], ResultRows.TypeOf(sample.CommonKind(ordinal)))
+            )
+            {
+                throw new InvalidCastException(
+                    $"A value in the column '{rows.GetName(ordinal)}' doesn't fit the type in the schema table. To "
+                        + "load rows, run the command without CommandBehavior.SchemaOnly."
+                );
+            }
         }
 
+        (rows.FillCheck ??= CreateFillCheck?.Invoke(_cursor.ResultIndex))?.Check(values);
         return count;
     }
 

@@ -14,6 +14,10 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     // The factory that created the current connection.
     private Func<DbConnection>? _source;
 
+    /// <summary>Whether the open connection takes part in a transaction of <c>System.Transactions</c>.</summary>
+    internal bool IsEnlisted =>
+        EnlistedTransaction is not null || (CurrentAmbientTransaction is not null && SupportsAmbientTransactions);
+
     /// <inheritdoc/>
     protected override bool SupportsAmbientTransactions =>
         new GraftConnectionStringBuilder(DbConnection.ConnectionString).Enlist;

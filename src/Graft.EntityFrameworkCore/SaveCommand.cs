@@ -34,7 +34,11 @@ internal sealed class SaveCommand(
         {
             own.ExpectedRowCounts = expected;
         }
-        else if (parameterObject.Connection.CurrentTransaction is null)
+        else if (
+            parameterObject.Connection
+            is { CurrentTransaction: null }
+                and not GraftRelationalConnection { IsEnlisted: true }
+        )
         {
             throw new InvalidOperationException(
                 $"An interceptor replaced the GraftCommand of SaveChanges with a {command.GetType()}, which can't "

@@ -93,9 +93,16 @@ public sealed class BlockedPoolTests : IAsyncDisposable
         Assert.Null(SqlWire.DecodeAnswer(added.Answer).Refusal);
         _nodes.Add(await GraftTestServer.StartAsync(options, _limit.Token));
         _nodes.Add(await GraftTestServer.StartAsync(options, _limit.Token));
+
+        // A node starts without a vote if a voter is slow to respond, and two voters wouldn't survive the failover.
+        await Poll.UntilAsync(() =>
+            _nodes.TrueForAll(static node =>
+                node.Server.Node.Group().Members is { IsJoint: false, IncomingVoters.Length: 3 }
+            )
+        );
         return new GraftConnectionStringBuilder
         {
-            Host = $"localhost:{_nodes[0].Server.Address.Port}",
+            Host = string.Join(',', _nodes.Select(static node => $"localhost:{node.Server.Address.Port}")),
             Username = "ada",
             Password = Password,
             Tls = true,

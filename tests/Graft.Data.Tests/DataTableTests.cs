@@ -165,6 +165,57 @@ public sealed class DataTableTests(SharedServer server)
         AssertLoads(connection, "SELECT * FROM cased");
     }
 
+    [Theory]
+    [InlineData("10", "19.99")]
+    [InlineData("0.5", "9007199254740993")]
+    [InlineData("'text'", "'a' AS n UNION ALL SELECT x'00'")]
+    public void An_adapter_rejects_a_value_that_an_existing_column_would_change(string first, string later)
+    {
+        using GraftConnection connection = server.Open();
+        using var adapter = new GraftDataAdapter($"SELECT 1; SELECT {first} AS n", connection);
+        adapter.TableMappings.Add("Table1", "sums").ColumnMappings.Add("n", "total");
+        using var set = new DataSet();
+        adapter.Fill(set);
+
+        adapter.SelectCommand!.CommandText = $"SELECT 1; SELECT {later} AS n";
+        Assert.Throws<InvalidCastException>(() => adapter.Fill(set));
+        adapter.SelectCommand.CommandText = $"SELECT {later} AS n";
+        Assert.Throws<InvalidCastException>(() => adapter.Fill(set.Tables["sums"]!));
+    }
+
+    [Fact]
+    public void An_adapter_never_merges_rows_with_different_keys()
+    {
+        using GraftConnection connection = server.Open();
+        connection.Run("CREATE TABLE unmerged(k TEXT NOT NULL PRIMARY KEY); INSERT INTO unmerged VALUES ('a'), ('A')");
+        using var adapter = new GraftDataAdapter("SELECT * FROM unmerged", connection);
+        using var table = new DataTable();
+        adapter.FillSchema(table, SchemaType.Source);
+
+        Assert.Throws<ConstraintException>(() => adapter.Fill(table));
+        table.CaseSensitive = true;
+        adapter.Fill(table);
+
+        Assert.Equal(2, table.Rows.Count);
+    }
+
+    [Fact]
+    public void SchemaOnly_never_rounds_a_value_that_it_has_not_examined()
+    {
+        using GraftConnection connection = server.Open();
+        connection.Run(
+            """
+            CREATE TABLE sampled(n INT);
+            WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 40)
+            INSERT INTO sampled SELECT iif(i = 40, 19.99, i) FROM n
+            """
+        );
+        using var command = new GraftCommand("SELECT n, zeroblob(100000) FROM sampled", connection);
+        using var table = new DataTable();
+
+        Assert.Throws<InvalidCastException>(() => table.Load(command.ExecuteReader(CommandBehavior.SchemaOnly)));
+    }
+
     [Fact]
     public void An_adapter_saves_changes_with_generated_commands()
     {

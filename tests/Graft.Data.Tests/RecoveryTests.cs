@@ -18,7 +18,9 @@ public sealed class RecoveryTests
             world.Nodes.ChangeSeams = (_, seams) => seams with { Guard = guard };
             await StopAllAsync(world);
             await world.Nodes.StartAsync("z");
-            await using GraftConnection connection = world.Connect(settings).CreateConnection();
+            GraftDataSource source = world.Connect(settings);
+            await using GraftConnection connection = source.CreateConnection(),
+                concurrent = source.CreateConnection();
 
             for (int i = 0; i < 60; i++)
             {
@@ -31,7 +33,7 @@ public sealed class RecoveryTests
 
             guard.IsAccepting = true;
             await world.DelayAsync(7_500);
-            await connection.OpenAsync(None);
+            await Task.WhenAll(connection.OpenAsync(None), concurrent.OpenAsync(None));
 
             Assert.InRange(guard.Rejections, 5, 10);
             Assert.Equal(1L, await connection.FetchAsync("SELECT 1", None));
@@ -64,6 +66,30 @@ public sealed class RecoveryTests
 
             Assert.Equal(ConnectionState.Open, connection.State);
             Assert.Equal(0L, await connection.FetchAsync("SELECT count(*) FROM sqlite_schema", None));
+        });
+
+    [Fact]
+    public void A_connection_reports_that_it_is_broken_once_its_transaction_has_ended() =>
+        DataWorld.Play(async world =>
+        {
+            await using GraftConnection connection = await world.Connect().OpenConnectionAsync(None);
+            List<string> changes = [];
+            connection.StateChange += (_, change) => changes.Add($"{change.OriginalState} to {change.CurrentState}");
+            await using (await connection.BeginTransactionAsync(None))
+            {
+                await connection.SendAsync("CREATE TABLE old(n)", None);
+                await StopAllAsync(world);
+                world.Wipe("a");
+                await world.Nodes.StartAsync("a");
+
+                await Assert.ThrowsAsync<GraftSqlException>(() => connection.SendAsync("CREATE TABLE t(n)", None));
+                Assert.Equal(ConnectionState.Open, connection.State);
+            }
+
+            Assert.Equal(ConnectionState.Broken, connection.State);
+            await connection.OpenAsync(None);
+
+            Assert.Equal(["Open to Broken", "Broken to Closed", "Closed to Open"], changes);
         });
 
     [Fact]

@@ -85,6 +85,29 @@ public sealed class TransactionScopeTests(SharedServer server)
         Assert.Equal(0L, outside.Ask("SELECT count(*) FROM escaped"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reopening_a_connection_does_not_change_the_state_of_its_scope(bool isPooled)
+    {
+        using TransactionScope scope = NewScope();
+        using GraftConnection connection = server.Open($"{Enlist};Pooling={isPooled}");
+        connection.Run("PRAGMA recursive_triggers = ON");
+        connection.Close();
+        connection.Open();
+        connection.Close();
+
+        using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
+        {
+            connection.Open();
+            connection.Run("PRAGMA recursive_triggers = OFF");
+            connection.Close();
+        }
+
+        connection.Open();
+        Assert.Equal(1L, connection.Ask("PRAGMA recursive_triggers"));
+    }
+
     [Fact]
     public void A_distributed_transaction_is_refused()
     {

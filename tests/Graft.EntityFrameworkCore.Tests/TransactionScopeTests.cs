@@ -39,6 +39,29 @@ public sealed class TransactionScopeTests(SharedServer server)
     }
 
     [Fact]
+    public void A_wrapped_command_can_save_in_a_scope()
+    {
+        using Shop outside = server.CreateShop();
+        using Shop shop = server.OpenShop(options =>
+            options.UseGraft($"{server.ConnectionString};Enlist=True").AddInterceptors(new CommandWrapper())
+        );
+        shop.AddRange(new Customer { Name = "ann" }, new Customer { Name = "bob" });
+        Assert.Contains(
+            "Begin a transaction",
+            Assert.ThrowsAny<Exception>(() => shop.SaveChanges()).ToString(),
+            StringComparison.Ordinal
+        );
+
+        using (var scope = new TransactionScope(TransactionScopeOption.Required, TimeSpan.Zero))
+        {
+            shop.SaveChanges();
+            scope.Complete();
+        }
+
+        Assert.Equal(2, outside.Customers.Count());
+    }
+
+    [Fact]
     public void Without_Enlist_a_scope_is_an_error()
     {
         using Shop shop = server.CreateShop();

@@ -4,7 +4,8 @@ namespace Graft.Data;
 /// Runs a connection's calls one at a time, in the order in which they were made. This matches
 /// <c>Microsoft.Data.Sqlite</c>, whose calls always complete synchronously.
 /// </summary>
-internal sealed class CallSerializer
+/// <param name="afterCall">Runs after each call, and may make further calls.</param>
+internal sealed class CallSerializer(Action? afterCall = null)
 {
     private readonly Lock _gate = new();
     private readonly Queue<TaskCompletionSource> _waiting = new();
@@ -67,6 +68,12 @@ internal sealed class CallSerializer
 
     /// <summary>Lets the next call run.</summary>
     internal void Exit()
+    {
+        Release();
+        afterCall?.Invoke();
+    }
+
+    private void Release()
     {
         lock (_gate)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Transactions;
+using Graft.Sqlite;
 
 namespace Graft.Data;
 
@@ -11,6 +12,9 @@ internal sealed class ConnectionEnlistment
 
     private Transaction? _transaction;
     private EnlistedTransaction? _shared;
+
+    // The last transaction that this connection was the first to join. It uses the connection's state until it ends.
+    private EnlistedTransaction? _started;
 
     /// <summary>
     /// The transaction that receives the connection's commands, if any. A failed one keeps rejecting them until the
@@ -52,6 +56,19 @@ internal sealed class ConnectionEnlistment
         return null;
     }
 
+    /// <summary>Creates the session of a connection that is opening, without changing a transaction's state.</summary>
+    internal Session CreateSession(Cluster cluster, ConnectionMemory memory, Transaction? ambient)
+    {
+        if (_started is not { Status: TransactionStatus.Active } || _started.Session.Memory != memory)
+        {
+            return new Session(cluster, memory);
+        }
+
+        return _started.Transaction == ambient
+            ? _started.Session.CreateSibling(cluster)
+            : new Session(cluster, new ConnectionMemory());
+    }
+
     /// <summary>Enlists in a transaction. Null only detaches from a transaction that has ended.</summary>
     internal void Enlist(Transaction? transaction, Session session, TimeSpan commitTimeout)
     {
@@ -69,6 +86,7 @@ internal sealed class ConnectionEnlistment
 
         _shared = transaction is null ? null : EnlistedTransaction.Join(transaction, session, commitTimeout);
         _transaction = transaction;
+        _started = _shared?.Session.Memory == session.Memory ? _shared : _started;
     }
 
     /// <summary>Detaches the connection. The transaction continues.</summary>

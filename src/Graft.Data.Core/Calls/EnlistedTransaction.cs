@@ -26,9 +26,7 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
 
     private readonly CallSerializer _calls = new();
     private readonly CancellationTokenSource _aborted = new();
-    private readonly Transaction _transaction;
     private readonly Cluster _cluster;
-    private readonly Session _session;
     private readonly TransactionMode _mode;
     private readonly TimeSpan _commitTimeout;
     private bool _hasBegun;
@@ -37,7 +35,7 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
 
     private EnlistedTransaction(Transaction transaction, Cluster cluster, Session session, TimeSpan commitTimeout)
     {
-        (_transaction, _cluster, _session, _commitTimeout) = (transaction, cluster, session, commitTimeout);
+        (Transaction, _cluster, Session, _commitTimeout) = (transaction, cluster, session, commitTimeout);
         _mode = transaction.IsolationLevel switch
         {
             IsolationLevel.Snapshot => TransactionMode.Concurrent,
@@ -47,6 +45,10 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
     }
 
     internal TransactionStatus Status => _aborted.IsCancellationRequested ? TransactionStatus.Aborted : _status;
+
+    internal Transaction Transaction { get; }
+
+    internal Session Session { get; }
 
     /// <summary>Finds or creates the enlistment. Sends nothing: the first command begins the transaction.</summary>
     /// <exception cref="NotSupportedException">The transaction would become distributed.</exception>
@@ -71,7 +73,7 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
 
         EnlistedTransaction Enlist()
         {
-            var created = new EnlistedTransaction(transaction, cluster, session.CreateSibling(), commitTimeout);
+            var created = new EnlistedTransaction(transaction, cluster, session.CreateSibling(cluster), commitTimeout);
             return transaction.EnlistPromotableSinglePhase(created)
                 ? created
                 : throw new NotSupportedException(NotDistributed);
@@ -103,18 +105,18 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
         try
         {
             // A statement such as INSERT OR ROLLBACK also ends the transaction.
-            if (Status != TransactionStatus.Active || (_hasBegun && !_session.IsInTransaction))
+            if (Status != TransactionStatus.Active || (_hasBegun && !Session.IsInTransaction))
             {
                 throw Ended();
             }
 
             if (!_hasBegun)
             {
-                await _session.BeginAsync(_mode, timeout, running.Token);
+                await Session.BeginAsync(_mode, timeout, running.Token);
                 _hasBegun = true;
             }
 
-            return await Telemetry.ExecuteAsync(_session, statements, isAtomic, timeout, running.Token);
+            return await Telemetry.ExecuteAsync(Session, statements, isAtomic, timeout, running.Token);
         }
         catch (OperationCanceledException) when (_aborted.IsCancellationRequested)
         {
@@ -136,8 +138,8 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
             }
 
             _status = isCommit ? await CommitAsync() : TransactionStatus.Aborted;
-            Active.TryRemove(_transaction, out _);
-            await _session.AbandonAsync();
+            Active.TryRemove(Transaction, out _);
+            await Session.AbandonAsync();
             await _cluster.LeaveAsync();
         });
 
@@ -186,7 +188,7 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
     {
         try
         {
-            await (_hasBegun ? Telemetry.CommitAsync(_session, _commitTimeout) : Task.CompletedTask);
+            await (_hasBegun ? Telemetry.CommitAsync(Session, _commitTimeout) : Task.CompletedTask);
             return TransactionStatus.Committed;
         }
 #pragma warning disable CA1031 // System.Transactions needs an outcome, and passes the exception to the application.

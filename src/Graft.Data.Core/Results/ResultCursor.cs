@@ -34,6 +34,9 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
             ? rows
             : null;
 
+    /// <summary>The position of the current result among those that have columns.</summary>
+    internal int ResultIndex { get; private set; } = -1;
+
     /// <summary>The statement of the current result.</summary>
     internal string Sql => _statement!.Text.Sql;
 
@@ -71,6 +74,7 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
             if (result is SqlRows rows)
             {
                 Rows = new ResultRows(rows, [.. rows.Columns.Select(static column => column.Name)]);
+                ResultIndex++;
                 return true;
             }
 

@@ -94,6 +94,7 @@ internal sealed class ResultProfile(IReadOnlyList<SqlColumn> columns)
             CompareOptions.IgnoreCase | CompareOptions.IgnoreKanaType | CompareOptions.IgnoreWidth;
         var keys = new HashSet<string>(StringComparer.Create(CultureInfo.CurrentCulture, Options));
         return Array.TrueForAll(ordinals, ordinal => !HasNull(ordinal) && CommonKind(ordinal) is not null)
+            && !(IsSample && Array.Exists(ordinals, ordinal => CommonKind(ordinal) == SqlValueKind.Text))
             && _chunks.TrueForAll(rows =>
                 Enumerable
                     .Range(0, rows.Count)

@@ -33,6 +33,9 @@ internal sealed class ResultRows(SqlRows rows, IReadOnlyList<string> names)
     /// <summary>The result's profile, once metadata has been requested.</summary>
     internal ResultProfile? Profile { get; set; }
 
+    /// <summary>The check for the table that a data adapter fills with these rows.</summary>
+    internal FillCheck? FillCheck { get; set; }
+
     /// <summary>Advances to the next row of the current chunk, if there is one.</summary>
     internal bool MoveNext()
     {
