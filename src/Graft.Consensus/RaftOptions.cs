@@ -115,13 +115,13 @@ public sealed class RaftOptions
     /// A node that has lost its vote waits out this time, so all voters must use the same value
     /// (<see cref="WaitsOutCampaigns"/>).
     /// </remarks>
-    public TimeSpan CampaignTimeMax { get; init; }
+    internal TimeSpan CampaignTimeMax { get; init; }
 
     /// <summary>
     /// Returns whether another voter is known to use the same <see cref="CampaignTimeMax"/>. Campaigns are lengthened
     /// only while that holds for all voters, and never if this is null.
     /// </summary>
-    public Func<NodeId, bool>? WaitsOutCampaigns { get; init; }
+    internal Func<NodeId, bool>? WaitsOutCampaigns { get; init; }
 
     /// <summary>
     /// How long a candidate may still count a vote that this node has forgotten: the longer of 1.5 T and
