@@ -56,9 +56,7 @@ public sealed class HealthEvidenceTests
         ];
         var facts = new ClusterFacts(view.Membership, members, new GroupFacts(GraftNode.DefaultGroup, view))
         {
-            Pages = new LagHistory()
-                .Record(View(9, match, phase), TimeSpan.Zero)
-                .ToFacts(new GroupId(2), view),
+            Pages = new LagHistory().Record(View(9, match, phase), TimeSpan.Zero).ToFacts(new GroupId(2), view),
         };
 
         var health = HealthReport.Evaluate(facts);
