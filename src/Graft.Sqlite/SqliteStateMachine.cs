@@ -412,12 +412,17 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         try
         {
             Memory<byte> chunk = buffer.AsMemory(0, CopyBytes);
-            int count = await image.ReadAtLeastAsync(chunk, EffectsImageHeader.Magic.Length, throwOnEndOfStream: false);
+            int count = await image.ReadAtLeastAsync(
+                chunk,
+                EffectsImageHeader.Magic.Length,
+                throwOnEndOfStream: false,
+                CancellationToken.None
+            );
             ReplicationMode mode = chunk.Span[..count].StartsWith(EffectsImageHeader.Magic)
                 ? ReplicationMode.Effects
                 : ReplicationMode.Statements;
             await _services.Writer.RunAsync(() => receiver = ReplicaFor(mode).BeginRestore());
-            for (; count > 0; count = await image.ReadAsync(chunk))
+            for (; count > 0; count = await image.ReadAsync(chunk, CancellationToken.None))
             {
                 await _services.Writer.RunAsync(() => receiver!.Write(chunk.Span[..count]));
             }

@@ -25,6 +25,7 @@ public sealed class BlockedPoolTests : IAsyncDisposable
         string assembly = typeof(StartupHook).Assembly.Location;
         var start = new ProcessStartInfo("dotnet", [assembly, server.ConnectionString, await StartClusterAsync()])
         {
+            UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,

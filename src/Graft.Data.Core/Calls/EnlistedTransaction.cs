@@ -130,18 +130,21 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
 
     /// <summary>Commits or rolls back, unless the transaction has ended, and sets <see cref="Status"/>.</summary>
     internal Task EndAsync(bool isCommit) =>
-        _calls.RunAsync(async () =>
-        {
-            if (_status != TransactionStatus.Active)
+        _calls.RunAsync(
+            async () =>
             {
-                return;
-            }
+                if (_status != TransactionStatus.Active)
+                {
+                    return;
+                }
 
-            _status = isCommit ? await CommitAsync() : TransactionStatus.Aborted;
-            Active.TryRemove(Transaction, out _);
-            await Session.AbandonAsync();
-            await _cluster.LeaveAsync();
-        });
+                _status = isCommit ? await CommitAsync() : TransactionStatus.Aborted;
+                Active.TryRemove(Transaction, out _);
+                await Session.AbandonAsync();
+                await _cluster.LeaveAsync();
+            },
+            CancellationToken.None
+        );
 
     public void Initialize() => _cluster.AddUser();
 

@@ -34,7 +34,7 @@ public sealed partial class WriteAheadLog
     public long DiskBytes => (_segments.Count + _spares.Count) * _options.SegmentBytes;
 
     /// <summary>The size without preallocated space, in bytes. May be stale on other threads.</summary>
-    public long UsedBytes => (Math.Max(0, _segments.Count - 1) * _options.SegmentBytes) + _position;
+    internal long UsedBytes => (Math.Max(0, _segments.Count - 1) * _options.SegmentBytes) + _position;
 
     /// <summary>The size of a segment, in bytes.</summary>
     public long SegmentBytes => _options.SegmentBytes;

@@ -347,7 +347,7 @@ public sealed class SyncTests : IDisposable
 
         Assert.Equal("ok", node.Ask("fsync(open('data/a', O_RDONLY))"));
 
-        Assert.Equal(isReported, node.Synced.Count > 0);
+        Assert.Equal(isReported, !node.Synced.IsEmpty);
     }
 
     [Theory]

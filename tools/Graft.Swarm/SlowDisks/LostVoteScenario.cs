@@ -43,7 +43,9 @@ internal sealed class LostVoteScenario(SlowCluster cluster)
     {
         await cluster.Loop.DelayAsync(TimeSpan.FromSeconds(1));
         candidate.Speed.Latency = TimeSpan.FromMilliseconds(cluster.Random.Next(200, 2000));
-        _ = SlowCluster.CallAsync(cluster.Leader, group => group.TransferLeadershipAsync(candidate.Running!.Id));
+        _ = SlowCluster.CallAsync(cluster.Leader, group =>
+            group.TransferLeadershipAsync(candidate.Running!.Id, default, CancellationToken.None)
+        );
         await cluster.ExpectAsync(() => candidate.View!.Role == Role.Candidate, 5, "a transfer starts a campaign");
         Separate(candidate, voter);
         Term term = candidate.View!.Term;

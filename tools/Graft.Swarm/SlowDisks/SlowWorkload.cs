@@ -58,7 +58,9 @@ internal sealed class SlowWorkload(SlowCluster cluster)
     internal async Task CheckStateAsync(SlowNode node)
     {
         string[] expected = [.. _acknowledged];
-        QueryResult result = await SlowCluster.CallAsync(node, static group => group.QueryAsync(default).AsTask());
+        QueryResult result = await SlowCluster.CallAsync(node, static group =>
+            group.QueryAsync(default, cancellation: CancellationToken.None).AsTask()
+        );
         string state = Encoding.UTF8.GetString(result.Answer.Span);
         string? wrong = Array.Find(expected, command => state.AsSpan().Count(command) != 1);
         cluster.Loop.Require(wrong is null, $"an acknowledged write is applied exactly once: {wrong} on {node.Name}");

@@ -196,7 +196,7 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool lim
             );
             await machine.ApplyAsync(batch);
             await machine.CommitAsync(new StateCommit(default, [], ReplacesRows: false));
-            await machine.BackupAsync(file, vacuum: true);
+            await machine.BackupAsync(file, vacuum: true, cancellation: CancellationToken.None);
         }
     }
 }
