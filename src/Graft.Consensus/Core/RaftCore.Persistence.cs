@@ -132,6 +132,11 @@ public sealed partial class RaftCore
             {
                 leader.ClearDiskWork();
             }
+            else if (_persist.WasBacklogged)
+            {
+                // The state machine writes the same data again, at the same bandwidth.
+                leader.ExtendDiskWork(Instant.Earlier(_now + _persist.Latency, _now + _options.CampaignTimeMax));
+            }
 
             if (_durable > before && leader.Self is { } self && self.TryAcknowledge(_durable, _now))
             {

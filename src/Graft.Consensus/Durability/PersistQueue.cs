@@ -19,6 +19,9 @@ namespace Graft.Consensus;
 /// </remarks>
 internal sealed class PersistQueue
 {
+    // Without a backlog, a request waits for at most three fsyncs.
+    private const int BacklogFsyncsMin = 4;
+
     private Order[] _ring = new Order[8];
     private int _head;
     private int _count;
@@ -45,6 +48,9 @@ internal sealed class PersistQueue
 
     /// <summary>How long the last completed request was outstanding.</summary>
     internal TimeSpan Latency { get; private set; }
+
+    /// <summary>Whether the last completed requests spent most of their time queued behind other writes.</summary>
+    internal bool WasBacklogged { get; private set; }
 
     internal void Add(in PersistOrder order, LogIndex ceiling, Instant now)
     {
@@ -93,6 +99,11 @@ internal sealed class PersistQueue
         }
 
         last = _ring[_head].Given.Last;
+        if (now > _advancedAt)
+        {
+            WasBacklogged = now - _ring[_head].At > (now - WaitingSince) * BacklogFsyncsMin;
+        }
+
         (_advancedAt, Latency) = (now, now - _ring[_head].At);
         CompletedThrough = FirstOutstanding;
         _head = (_head + 1) & (_ring.Length - 1);

@@ -100,6 +100,8 @@ internal sealed class LeaderState
 
     internal void ClearDiskWork() => DiskBusyUntil = Instant.DistantPast;
 
+    internal void ExtendDiskWork(Instant until) => DiskBusyUntil = Instant.Later(DiskBusyUntil, until);
+
     internal void AddDiskWork(long bytes, Instant now, TimeSpan limit) =>
         DiskBusyUntil = Instant.Earlier(
             Instant.Later(DiskBusyUntil, now) + TimeSpan.FromSeconds(bytes / ModestBytesPerSecond),
