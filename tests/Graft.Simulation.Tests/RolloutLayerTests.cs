@@ -11,6 +11,7 @@ public sealed class RolloutLayerTests
     [InlineData(3)] // A node at a new address replaces a member, and then loses its disk too.
     [InlineData(12)]
     [InlineData(33)] // A witness is lost between its predecessor's removal and its own first vote.
+    [InlineData(104)] // After a scale-down, each restart leaves the other nodes without a leader for a moment.
     public void A_rollout_that_watches_only_readiness_loses_no_write(ulong seed) =>
         Assert.Null(new RolloutLayer().Simulate(seed, null).Failure);
 

@@ -16,6 +16,7 @@ internal sealed class ScaleDownGate(
 {
     private const string Ready = "ready";
     private const string Waiting = "waiting";
+    private const string Substitute = "substitute";
     private const string Unready = "unready";
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -23,10 +24,15 @@ internal sealed class ScaleDownGate(
 
     private volatile string? _reason = "The node is checking that the voters that it doesn't expect respond.";
     private volatile bool _isWaiting;
+    private volatile bool _isSubstitute;
     private Instant _nextCheck;
+    private Instant _substitutesAt = Instant.Never;
 
     /// <summary>Why the node must stay unready, or null. Thread-safe.</summary>
     internal string? Pending => ListSurplus().Length > 0 && !Planted.ReadyBesideUnlistedVoter ? _reason : null;
+
+    /// <summary>Whether the node is ready only for as long as no other node is. Thread-safe.</summary>
+    internal bool IsSubstitute => _isSubstitute && ListSurplus().Length > 0;
 
     /// <summary>Adds what the other nodes' gates need to a health report.</summary>
     internal NodeVitals Describe(NodeVitals vitals, bool hasStarted)
@@ -37,7 +43,7 @@ internal sealed class ScaleDownGate(
             || (group.View.Leader is not null && runtime.Fitness.WhyNotPromote(group) is null)
         );
         string state =
-            canServe && hasStarted ? Ready
+            canServe && hasStarted ? (IsSubstitute ? Substitute : Ready)
             : canServe && _isWaiting ? Waiting
             : Unready;
         return Startup.Set(own?.Describe(vitals) ?? vitals, state);
@@ -46,7 +52,7 @@ internal sealed class ScaleDownGate(
     /// <summary>Queries the other members. Call only if the node is otherwise ready. Calls must not overlap.</summary>
     internal async Task CheckAsync()
     {
-        if (Pending is null || (_isWaiting && runtime.Clock.Now < _nextCheck))
+        if ((Pending is null && !IsSubstitute) || (_isWaiting && runtime.Clock.Now < _nextCheck))
         {
             return;
         }
@@ -57,12 +63,31 @@ internal sealed class ScaleDownGate(
         );
         _nextCheck = runtime.Clock.Now + Interval;
         NodeId[] silent = [.. ListSurplus().Except(live.Select(static each => each.Node))];
+        if (silent.Length == 0 || MustSubstitute(live))
+        {
+            _isSubstitute = silent.Length > 0;
+            _reason = null;
+            return;
+        }
+
         _reason =
-            silent.Length > 0 && Array.Exists(live, ServesInstead)
-                ? $"The cluster has more voters than this node's Peers option expects, and {silent[0]} at "
-                    + $"{AddressOf(silent[0])} doesn't respond. Start that member, or remove it if you have scaled the "
-                    + $"cluster down: graft member remove {silent[0]}"
-                : null;
+            $"The cluster has more voters than this node's Peers option expects, and {silent[0]} at "
+            + $"{AddressOf(silent[0])} doesn't respond. Start that member, or remove it if you have scaled the "
+            + $"cluster down: graft member remove {silent[0]}";
+        _isSubstitute = false;
+    }
+
+    // This node's restart may have cost the others their leader, so they get time to become ready again.
+    private bool MustSubstitute(MemberReport[] live)
+    {
+        Instant now = runtime.Clock.Now;
+        bool mayRecover = Array.Exists(live, static each =>
+            Startup.Text(each.Vitals) == Unready || each.Known!.Leader is null
+        );
+        _substitutesAt = Array.Exists(live, ServesInstead)
+            ? Instant.Never
+            : Instant.Earlier(_substitutesAt, mayRecover ? now + GroupFitness.Limit : now);
+        return now >= _substitutesAt;
     }
 
     // Of the nodes that wait here together, the one with the lowest ID serves. A witness can't serve reads.
@@ -73,7 +98,9 @@ internal sealed class ScaleDownGate(
         {
             // Releases up to 0.4.0 don't report their readiness.
             null => other.Vitals is not { IsHalted: true },
-            Waiting => other.Node.Value < runtime.Identity.Node.Value
+            Substitute when !_isSubstitute => true,
+            Waiting when _isSubstitute => false,
+            Waiting or Substitute => other.Node.Value < runtime.Identity.Node.Value
                 || known.Membership.Find(runtime.Identity.Node) is { IsWitness: true },
             var state => state == Ready,
         };

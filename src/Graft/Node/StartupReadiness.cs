@@ -23,6 +23,7 @@ internal sealed class StartupReadiness(
     // The index that each group must apply. A later leader may replace that entry, so a goal is valid for one term.
     private readonly SortedDictionary<GroupId, (Term Term, LogIndex Index)> _goals = [];
     private readonly SortedSet<GroupId> _caughtUp = [];
+    private volatile bool _wasReady;
     private volatile bool _isReady;
 
     internal required Promotion Promotion { get; init; }
@@ -39,9 +40,15 @@ internal sealed class StartupReadiness(
         get
         {
             string? reason = _isReady ? null : Evaluate() ?? ScaleDown.Pending;
-            if (reason is null)
+            if (reason is null && !_isReady)
             {
-                _isReady = true;
+                _wasReady = true;
+
+                // The gate is read again, because it may have ended a substitution in between.
+                if (!ScaleDown.IsSubstitute && ScaleDown.Pending is null)
+                {
+                    _isReady = true;
+                }
             }
 
             return reason;
@@ -88,7 +95,7 @@ internal sealed class StartupReadiness(
     }
 
     private string? Evaluate() =>
-        Default is null
+        Default is null || _wasReady
             ? null
             : Promotion.Pending ?? Declared.Pending ?? groups.FindObstacle(Evaluate) ?? Origin.Pending;
 

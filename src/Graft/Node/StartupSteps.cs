@@ -100,7 +100,7 @@ internal sealed class StartupSteps(
                 {
                     predecessors.End();
                     newPeer.Delete();
-                    if (!formation.IsForming && Listed.Awaited is null)
+                    if (!formation.IsForming && Listed.Awaited is null && !Readiness.IsOtherwiseReady)
                     {
                         return;
                     }
