@@ -70,6 +70,8 @@ public sealed class WriteLockTests
             {
                 (SqlTransaction second, Task writing) = await BeginBehindAsync(world, at("a"), write);
 
+                // The write and the grant can complete at the same instant, and their callers resume in any order.
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(1));
                 Assert.Equal(write == "VACUUM", writing.IsCompleted);
                 string row = await RunAsync(second, "INSERT INTO item(body) VALUES (random()) RETURNING *");
                 Assert.Equal(expected, await RunAsync(second, sql));
