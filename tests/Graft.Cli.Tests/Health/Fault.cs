@@ -17,6 +17,9 @@ internal sealed record Fault(
     /// <summary>Whether the fault takes seconds to detect or to repair.</summary>
     internal bool IsSlow { get; init; }
 
+    /// <summary>Whether the fault stalls the first node, which must then be unready.</summary>
+    internal bool StallsFirstNode { get; init; }
+
     /// <summary>Whether the fault concerns the page store, which statement replication doesn't use.</summary>
     internal bool NeedsEffects { get; init; }
 }

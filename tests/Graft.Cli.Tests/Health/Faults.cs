@@ -40,6 +40,7 @@ internal static class Faults
         )
         {
             IsSlow = true,
+            StallsFirstNode = true,
         },
         ["one of three disks hangs while idle"] = new(
             static c => c.FormWithFaultyDisksAsync(3),

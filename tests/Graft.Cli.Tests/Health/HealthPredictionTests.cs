@@ -112,7 +112,7 @@ public sealed class HealthPredictionTests
     private static async Task<bool> ProbesAgreeAsync(FaultCluster cluster, Fault fault)
     {
         bool isReady = await cluster.GetAsync("/readyz", null) is not null;
-        return isReady == (fault.Finding != "no-quorum failing")
+        return isReady == (fault.Finding != "no-quorum failing" && !fault.StallsFirstNode)
             && isReady == await cluster.IsServingGrpcAsync()
             && (
                 fault.Experiment != Experiment.Write
