@@ -23,7 +23,7 @@ public sealed class WriteHealthTests
     [InlineData("ok ok stopping", true, 0, "c")]
     [InlineData("stopping ok ok", true, 0, "a")]
     [InlineData("ok ok behind", true, 0, "c")]
-    [InlineData("ok ok fsync-1s", true, 0, "c")] // Beside 0.4.0, campaigns don't lengthen.
+    [InlineData("ok ok fsync-1s", true, 0, "c")] // With 0.4.0, campaigns don't lengthen.
     [InlineData("ok ok witness", true, 1, "abc")]
     [InlineData("ok halted witness", true, 0, "bc")]
     [InlineData("single-copy ok witness", true, 0, "bc")]

@@ -282,7 +282,7 @@ public sealed class Roster
             progress?.Report(step);
             last = step;
 
-            // Beside a silent voter, a joining member isn't promoted automatically.
+            // If a voter is silent, a joining member isn't promoted automatically.
             if (
                 step is { Phase: CatchUpPhase.CaughtUp, Member.Role: MemberRole.Joining }
                 && (await ListWithRetryAsync(cancellation)).Members.Any(static each =>
