@@ -167,6 +167,26 @@ public sealed partial class SqliteDatabase
         throw new InvalidOperationException($"{setting.Unsupported}.");
     }
 
+    /// <summary>Sets the size limit of a named database. Zero removes the limit.</summary>
+    /// <exception cref="InvalidOperationException">The database is the default one, or isn't open yet.</exception>
+    internal async ValueTask<LogIndex> SetMaxSizeAsync(long bytes, WriteOptions options, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
+        ArgumentOutOfRangeException.ThrowIfNegative(bytes);
+        if (Machine.IsNamed)
+        {
+            byte[] command = new DatabaseChange(DatabaseChangeKind.Resize, MaxBytes: bytes).Encode();
+            if (await SendAsync(command, sender: null, cancellation, options) is { Answer.Refusal: null } written)
+            {
+                return written.Index;
+            }
+        }
+
+        throw new InvalidOperationException(
+            "max-size can only be set for a named database that is open. Select one with --database."
+        );
+    }
+
     /// <summary>
     /// Keeps proposing this node's engine until the cluster has agreed on one. A server must call this method, because
     /// remote clients cannot propose an engine.

@@ -12,6 +12,7 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
     ReadOnlyMemory<byte> ICommandGate.Admit(ReadOnlyMemory<byte> command)
     {
         ThrowIfTooCostly(command);
+        Named.Admit(command);
 
         // Commands from other nodes and native clients have passed no check of this node's heap yet. The command, its
         // effects and its log entry each hold a copy.

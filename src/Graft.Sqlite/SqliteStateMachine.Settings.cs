@@ -110,6 +110,24 @@ public sealed partial class SqliteStateMachine
     /// <summary>Whether <see cref="ClusterSetting.WriteTimeLimit"/> is on. Thread-safe.</summary>
     internal bool HasWriteTimeLimit => _services.ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero;
 
+    /// <inheritdoc cref="SqliteOptions.IsNamed"/>
+    internal bool IsNamed => _services.Options.IsNamed;
+
+    internal NamedState Named => _services.Named;
+
+    /// <inheritdoc cref="NamedState.Current"/>
+    internal DatabaseState? State => Named.Current;
+
+    /// <summary>Canceled once this node has applied the first step of a drop.</summary>
+    internal CancellationToken Retired => Named.Retired;
+
+    /// <summary>The size of the data. For the default database, this includes free pages. Thread-safe.</summary>
+    internal long UsedBytes => IsNamed ? Named.UsedBytes : DatabaseBytes;
+
+    /// <summary>Whether the agreed rule set implies that every member supports named databases.</summary>
+    internal bool AllowsNamedDatabases =>
+        EngineConfig.Current is { Rules.HasNamedDatabases: true } engine && engine.Fingerprint.Value == InForce?.Value;
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

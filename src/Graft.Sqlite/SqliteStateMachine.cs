@@ -329,6 +329,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     )
     {
         CallerContext.Leave();
+        Named.ThrowIfRetired();
         query = SqlQueryCodec.ReadFrom(query, out QueryPrincipal asker);
         if (SqlQueryCodec.ReadAs(query, out string? user) is var own && SqlQueryCodec.IsForTransaction(own.Span))
         {
@@ -357,6 +358,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <inheritdoc cref="QueryService.RunAsync(ReaderQuery, CancellationToken)" path="/exception"/>
     internal async ValueTask<SqlAnswer> QueryLocalAsync(ReaderQuery query, CancellationToken cancellation)
     {
+        Named.ThrowIfRetired();
         ValueTask<ReadOnlyMemory<byte>> running;
         using (InlineWork.EnterOwnCode())
         {
@@ -372,7 +374,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         QueryPrincipal asker,
         string? user,
         CancellationToken cancellation
-    ) => _services.Queries.DescribeAsync(sql, asker, user, cancellation);
+    )
+    {
+        Named.ThrowIfRetired();
+        return _services.Queries.DescribeAsync(sql, asker, user, cancellation);
+    }
 
     /// <summary>
     /// Runs a query and streams its result in chunks as SQLite produces it. If the consumer is slow, unconsumed chunks
@@ -391,6 +397,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     public IAsyncEnumerable<SqlAnswer> StreamAsync(SqlQuery query, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(query);
+        Named.ThrowIfRetired();
         return CallerContext.DetachAsync(_services.Queries.StreamAsync(query, cancellation));
     }
 
@@ -474,7 +481,12 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         _services.OpenDirectory(context.Group);
         Remote.Self = _self = context.Node;
-        EngineConfig.Engines.KeepOwn();
+        if (!IsNamed)
+        {
+            // All databases of a node share this copy of the library.
+            EngineConfig.Engines.KeepOwn();
+        }
+
         if (_services.Files.ReplicatesEffects)
         {
             var effects = new EffectsReplica(_services);

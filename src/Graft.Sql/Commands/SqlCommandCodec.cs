@@ -194,7 +194,7 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind ReadKind(
         ReadOnlyMemory<byte> command,
         out ReadOnlyMemory<byte> body,
-        SqlCommandKind last = SqlCommandKind.Setting
+        SqlCommandKind last = SqlCommandKind.Database
     )
     {
         var reader = new SqlByteReader(command);

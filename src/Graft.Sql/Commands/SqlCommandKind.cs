@@ -67,6 +67,9 @@ internal enum SqlCommandKind : byte
     /// <summary>Changes a <see cref="ClusterSetting"/>.</summary>
     Setting = 22,
 
+    /// <summary>Opens or retires a named database, or changes its size limit (<see cref="DatabaseChange"/>).</summary>
+    Database = 23,
+
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
     /// removed before the kind is read, so the value is outside the range of the other kinds.

@@ -119,6 +119,7 @@ public static class SqlWire
                     or SqlCommandKind.ExpireChanges
                     or SqlCommandKind.Webhooks
                     or SqlCommandKind.Setting
+                    or SqlCommandKind.Database
         );
 
     /// <summary>Returns whether a command changes accounts.</summary>
@@ -315,6 +316,7 @@ public static class SqlWire
                 SqlCommandKind.Setting
                     when ClusterSetting.ReadCommand(body, ruleSet: int.MaxValue) is var (setting, value) =>
                     $"set {setting.Key} to {ClusterSetting.Format(value)}",
+                SqlCommandKind.Database => DatabaseChange.Read(body).Describe(),
                 SqlCommandKind.Renew => "switch SQLite version",
                 SqlCommandKind.TimeZone => $"set time zone to {SqlCommandCodec.ReadTimeZone(body, out bool isFirst)}"
                     + (isFirst ? " unless already set" : ""),

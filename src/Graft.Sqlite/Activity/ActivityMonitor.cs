@@ -89,6 +89,9 @@ internal sealed class ActivityMonitor(TimeProvider time, bool inline)
         return isStopped;
     }
 
+    /// <summary>Stops all work.</summary>
+    internal void StopAll(SqlFailure reason) => Array.ForEach(Snapshot(), each => each.TryStop(reason));
+
     private TrackedWork[] Snapshot()
     {
         lock (_gate)

@@ -11,6 +11,13 @@ internal static class StopReasons
             "the request was canceled by its user or an administrator. Nothing was applied"
         );
 
+    internal static SqlFailure Dropped { get; } =
+        new(
+            SqlFailure.OfRequest,
+            ResultCode.Abort,
+            "the request was stopped because the database is being dropped. Nothing was applied"
+        );
+
     internal static SqlFailure TimeLimit(TimeSpan limit) =>
         new(
             SqlFailure.OfRequest,

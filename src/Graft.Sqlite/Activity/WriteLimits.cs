@@ -15,6 +15,9 @@ internal sealed class WriteLimits(SqlRules rules, TimeSpan setting)
 
     internal TimeSpan Setting => setting;
 
+    /// <summary>The size limit, which may be off; null unless the database is a named one.</summary>
+    internal SizeLimit? Size { get; init; }
+
     internal bool IsTimed => setting > TimeSpan.Zero;
 
     /// <summary>How long the current request may keep others waiting; zero for no limit. Thread-safe.</summary>

@@ -235,7 +235,7 @@ internal sealed class ColumnAlterer(
     private (int Code, string Message) ResultOfStep(int code, string message)
     {
         (code, message) = session.Errors.Translate(code, message, _authorizer.Refusal);
-        message = StatementErrors.ExplainTemporarySpace(session, code, message, StatementTraits.WritesTemporary);
+        message = StatementErrors.ExplainFull(session, code, message, StatementTraits.WritesTemporary);
         return StatementErrors.ResultOf(session, code, message);
     }
 }

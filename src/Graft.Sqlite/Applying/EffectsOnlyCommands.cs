@@ -22,6 +22,9 @@ internal static class EffectsOnlyCommands
                 return ChangeErrors.NeedsEffects;
             case SqlCommandKind.Setting:
                 return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
+            case SqlCommandKind.Database:
+                _ = DatabaseChange.Read(body);
+                return DatabaseErrors.NotNamed;
             default:
                 return null;
         }

@@ -43,6 +43,11 @@ internal sealed class SettingCommands(WriterSession session, BatchEntries entrie
     internal string? ChangeAccounts(ReadOnlyMemory<byte> body, in AppliedAt at)
     {
         AccountChange change = AccountCodec.ReadChange(body);
+        if (session.Limits.Size is not null && change is AccountChange.Put { Rights.IsAdministrator: true })
+        {
+            return DatabaseErrors.NoAdministrators;
+        }
+
         entries.Open();
         if (accounts.Apply(session, change, at) is { } error)
         {
@@ -85,6 +90,19 @@ internal sealed class SettingCommands(WriterSession session, BatchEntries entrie
         entries.Open();
         var before = ClusterSettings.Parse(session.Setting(ClusterSettings.RowName));
         session.SetSetting(ClusterSettings.RowName, before.With(setting, value).ToText());
+        return null;
+    }
+
+    // The executor reopens its connection afterwards, which reads the new state.
+    internal string? ChangeDatabase(ReadOnlyMemory<byte> body)
+    {
+        if (DatabaseChange.Read(body).ApplyTo(session.Limits.Size?.State) is not { } state)
+        {
+            return DatabaseErrors.NotNamed;
+        }
+
+        entries.Open();
+        session.SetSetting(DatabaseState.RowName, state.ToText());
         return null;
     }
 

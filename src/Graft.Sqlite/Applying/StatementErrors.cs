@@ -17,7 +17,7 @@ internal static class StatementErrors
     {
         (code, message) = session.Errors.Translate(code, message, session.Hooks.Authorizer.Refusal);
         message = ExplainTriggerDepth(session, WithoutCondition(session, code, message));
-        return (code, ExplainTemporarySpace(session, code, message, traits));
+        return (code, ExplainFull(session, code, message, traits));
     }
 
     /// <summary>Returns the error as a replicated result.</summary>
@@ -28,15 +28,12 @@ internal static class StatementErrors
     internal static string ExplainVacuum(WriterSession session, string message) =>
         message == "cannot VACUUM from within a transaction" ? session.Errors.VacuumNotAlone : message;
 
-    internal static string ExplainTemporarySpace(
-        WriterSession session,
-        int code,
-        string error,
-        StatementTraits traits
-    ) =>
+    internal static string ExplainFull(WriterSession session, int code, string error, StatementTraits traits) =>
         code == ResultCode.Full && session.Temporary.IsUsed && traits.HasFlag(StatementTraits.WritesTemporary)
             ? SqlErrors.TemporarySpaceExceeded(error, TemporarySchema.BytesMax)
-            : error;
+        : code == ResultCode.Full && !session.Vfs.SawFailure && session.Limits.Size is { IsOn: true } size
+            ? DatabaseErrors.Full(size.State)
+        : error;
 
     // SQLite's error contains the text of an unnamed CHECK constraint, or the name of an expression index
     // (sqlite3UniqueConstraint in insert.c). Hide both from an account that has write but not read permission on the

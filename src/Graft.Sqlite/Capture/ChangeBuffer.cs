@@ -66,6 +66,9 @@ internal sealed class ChangeBuffer(PageScratch scratch, long bytesMax) : IDispos
             && Length > FixedSettings.PageSize
             && (space.IsShort || (Length > MemoryBytes && !space.HasSpaceFor(StoredCopies * Length)));
 
+    /// <summary>Abandons the records, unless they fit in one page.</summary>
+    internal void AbandonIfLarge() => HasOverflowed |= Length > FixedSettings.PageSize;
+
     internal void Clear()
     {
         RollBack(0, hasOverflowed: false);

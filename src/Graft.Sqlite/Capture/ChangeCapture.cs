@@ -41,6 +41,9 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
 
     internal ChangeTable Table { get; }
 
+    /// <summary>The size of the open transaction's records.</summary>
+    internal long PendingBytes => _buffer.HasOverflowed ? 0 : _buffer.Length;
+
     // Whether a transaction is being captured.
     private bool IsOpen => _marks.Count > 0;
 
@@ -61,6 +64,9 @@ internal sealed unsafe partial class ChangeCapture : IDisposable
         _marks.Add((0, false, _schema));
         _enlist.Run();
     }
+
+    /// <inheritdoc cref="ChangeBuffer.AbandonIfLarge"/>
+    internal void AbandonIfLarge() => _buffer.AbandonIfLarge();
 
     /// <summary>Stops capturing, and stores the transaction's changes. Call directly before <c>COMMIT</c>.</summary>
     /// <param name="id">The execution.</param>

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Pages;
 using Graft.Storage;
@@ -12,7 +11,6 @@ namespace Graft.Sqlite;
 internal sealed class EffectsReplica : IReplica
 {
     private const int PageBytes = FixedSettings.PageSize;
-    private const int FreePageCountOffset = 36;
     private const int FlushesPerFold = 4;
 
     private readonly ReplicaServices _services;
@@ -396,12 +394,12 @@ internal sealed class EffectsReplica : IReplica
     // The free pages decide whether a VACUUM has enough disk space, and whether new rows fit.
     private void CountFreePages()
     {
-        if (_services.Space is { } space && space.IsTight(() => DatabaseBytes))
+        if (_services.Options.IsNamed || _services.Space?.IsTight(() => DatabaseBytes) == true)
         {
             using PagePin pin = _store.Pin(PinKind.Protected);
-            Span<byte> first = stackalloc byte[PageBytes];
-            StoredFile.Of(pin).Read(1, first);
-            space.ReusableBytes = (long)BinaryPrimitives.ReadUInt32BigEndian(first[FreePageCountOffset..]) * PageBytes;
+            FileVersion file = StoredFile.Of(pin);
+            long used = _services.Named.UsedBytes = FreePages.UsedBytes(file);
+            _services.Space?.ReusableBytes = ((long)file.PageCount * PageBytes) - used;
         }
     }
 

@@ -149,8 +149,10 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         );
         services.ClusterSettings = ClusterSettings.Parse(Setting(connection, ClusterSettings.RowName));
         services.Webhooks.Read(connection);
+        DatabaseState? state = SizeLimit.ReadState(connection);
         config.Read(connection);
         pin.ThrowIfFailed();
+        services.Named.Publish(state);
     }
 
     private static string? Setting(SqliteConnection connection, string name) =>

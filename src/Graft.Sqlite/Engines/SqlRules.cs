@@ -398,6 +398,9 @@ internal sealed record SqlRules
     /// <summary><see cref="HidesOwnTables"/> also applies to <c>pragma_table_list()</c> with parentheses.</summary>
     public bool HidesTablesFromEmptyCall { get; init; }
 
+    /// <summary>The cluster may create named databases, which all members then support.</summary>
+    public bool HasNamedDatabases { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(
@@ -410,7 +413,8 @@ internal sealed record SqlRules
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        HasClusterSettings ? SqlCommandKind.Setting
+        HasNamedDatabases ? SqlCommandKind.Database
+        : HasClusterSettings ? SqlCommandKind.Setting
         : AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction

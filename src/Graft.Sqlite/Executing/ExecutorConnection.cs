@@ -73,6 +73,15 @@ internal sealed class ExecutorConnection : IDisposable
         }
     }
 
+    /// <exception cref="RejectedException">The database is being dropped.</exception>
+    internal void ThrowIfRetired()
+    {
+        if (Session.Limits.Size?.State is { IsRetired: true } state && !Planted.RetiredAcceptsWrites)
+        {
+            throw new RejectedException(RejectReason.NoSuchGroup, state.DroppedMessage);
+        }
+    }
+
     /// <summary>Runs a command, and leaves its transaction open.</summary>
     /// <returns>The result.</returns>
     internal byte[] Apply(ReadOnlyMemory<byte> command, in AppliedAt at)

@@ -70,6 +70,15 @@ internal static class FreePages
         return difference == 0;
     }
 
+    /// <summary>Returns the size of the pages that aren't on the freelist.</summary>
+    internal static long UsedBytes(IPageSource file)
+    {
+        Span<byte> first = stackalloc byte[PageSize];
+        file.Read(1, first);
+        long free = BinaryPrimitives.ReadUInt32BigEndian(first[(FirstTrunkAt + sizeof(uint))..]);
+        return (file.PageCount - free) * PageSize;
+    }
+
     /// <summary>Empties the freelist. The pages that were free stay unused until the file is replaced.</summary>
     internal static void Abandon(IPageFile file) => file.Modify(1).Slice(FirstTrunkAt, 2 * sizeof(uint)).Clear();
 

@@ -24,6 +24,7 @@ internal static class LockUses
                 case SqlCommandKind.PartsBegin:
                 case SqlCommandKind.Webhooks:
                 case SqlCommandKind.Setting:
+                case SqlCommandKind.Database:
                 case SqlCommandKind.Statements when ClaimStatement.Is(body):
                     return new LockUse(Bypasses: true);
                 default:

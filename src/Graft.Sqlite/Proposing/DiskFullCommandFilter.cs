@@ -23,6 +23,7 @@ internal static class DiskFullCommandFilter
                             or SqlCommandKind.ExpireChanges
                             or SqlCommandKind.Webhooks
                             or SqlCommandKind.Setting
+                            or SqlCommandKind.Database
                     || (kind == SqlCommandKind.Part && CommandParts.IsDiscard(body))
                     || (kind == SqlCommandKind.Statements && FreesSpace(body))
                     || (

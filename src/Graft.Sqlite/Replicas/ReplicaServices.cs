@@ -55,6 +55,7 @@ internal sealed class ReplicaServices
             TimeLimit = () => ClusterSettings?[ClusterSetting.WriteTimeLimit] ?? TimeSpan.Zero,
             LockLimit = () => ClusterSettings?[ClusterSetting.WriteLock] ?? TimeSpan.Zero,
         };
+        Named = new NamedState(Queries.Activity, options.IsNamed);
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
         AbandonedUploads = new AbandonedUploads(Queries, Time);
     }
@@ -89,6 +90,8 @@ internal sealed class ReplicaServices
     internal QueryService Queries { get; }
 
     internal TransactionManager Transactions { get; }
+
+    internal NamedState Named { get; }
 
     internal ChangeService Changes { get; }
 

@@ -117,6 +117,9 @@ public sealed record SqliteOptions
     /// <summary>Replaces <see cref="MemoryBytes"/> with a budget that the owner also uses for other work.</summary>
     internal SqliteMemory? Memory { get; init; }
 
+    /// <summary>Whether a node hosts this database as a named one. False in a replay.</summary>
+    internal bool IsNamed { get; init; }
+
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }
 

@@ -87,7 +87,8 @@ internal sealed class WriterSession : IDisposable
 
             connection.Execute($"BEGIN IMMEDIATE; {OwnTables} COMMIT");
             var settings = ClusterSettings.Parse(replicatesEffects ? Setting(ClusterSettings.RowName) : null);
-            Limits = new WriteLimits(Rules, settings[ClusterSetting.WriteTimeLimit]);
+            SizeLimit? size = replicatesEffects && Rules.HasNamedDatabases ? SizeLimit.Of(connection) : null;
+            Limits = new WriteLimits(Rules, settings[ClusterSetting.WriteTimeLimit]) { Size = size };
             if (replicatesEffects && !Limits.IsTimed)
             {
                 Functions.MeterPatterns(connection);

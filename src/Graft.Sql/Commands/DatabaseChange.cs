@@ -1,0 +1,52 @@
+using System.Globalization;
+
+namespace Graft.Sqlite;
+
+/// <summary>A <see cref="SqlCommandKind.Database"/> command. Opening and retiring can be repeated safely.</summary>
+internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string Name = "", long MaxBytes = 0)
+{
+    /// <exception cref="SqlFormatException">The body is malformed.</exception>
+    internal static DatabaseChange Read(ReadOnlyMemory<byte> body)
+    {
+        var reader = new SqlByteReader(body);
+        var change = new DatabaseChange(
+            (DatabaseChangeKind)reader.ReadNumber("a change of a database", 1, (long)DatabaseChangeKind.Retire),
+            reader.ReadText("the length of a name"),
+            reader.ReadNumber("a size", 0, long.MaxValue)
+        );
+        reader.ExpectEnd();
+        return change;
+    }
+
+    /// <summary>Returns whether a command retires its database. Accepts any bytes.</summary>
+    internal static bool Retires(ReadOnlySpan<byte> command) =>
+        command is [SqlFormat.Version, (byte)SqlCommandKind.Database, (byte)DatabaseChangeKind.Retire, ..];
+
+    /// <summary>Returns the next state. Null stands for a database that isn't open yet.</summary>
+    internal DatabaseState? ApplyTo(DatabaseState? state) =>
+        Kind switch
+        {
+            DatabaseChangeKind.Open => state ?? new DatabaseState(Name, IsRetired: false, MaxBytes),
+            DatabaseChangeKind.Resize => state is null ? null : state with { MaxBytes = MaxBytes },
+            _ => new DatabaseState(state?.Name ?? Name, IsRetired: true, state?.MaxBytes ?? 0),
+        };
+
+    internal string Describe() =>
+        Kind switch
+        {
+            DatabaseChangeKind.Open => "open the database",
+            DatabaseChangeKind.Resize => string.Create(CultureInfo.InvariantCulture, $"set max-size to {MaxBytes}"),
+            _ => "drop the database",
+        };
+
+    internal byte[] Encode()
+    {
+        using var writer = new SqlByteWriter();
+        writer.Write(SqlFormat.Version);
+        writer.Write((byte)SqlCommandKind.Database);
+        writer.WriteNumber((long)Kind);
+        writer.WriteText(Name);
+        writer.WriteNumber(MaxBytes);
+        return writer.Written.ToArray();
+    }
+}

@@ -1,0 +1,31 @@
+using System.Diagnostics.CodeAnalysis;
+using Graft.Network;
+
+namespace Graft.Sqlite;
+
+/// <summary>The rules for the names of databases, which are case-insensitive.</summary>
+internal static class DatabaseNames
+{
+    internal const string Default = "default";
+
+    // These follow the name in a libSQL URL, so a URL that lacks the name must not select a database.
+    private static readonly string[] Reserved = ["v1", "v2", "v3", "v3-protobuf"];
+
+    internal static bool IsDefault([NotNullWhen(false)] string? name) =>
+        string.IsNullOrEmpty(name)
+        || name.Equals(Default, StringComparison.OrdinalIgnoreCase)
+        || name.Equals("main", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns the error for a malformed name, or null if the name is valid.</summary>
+    internal static string? FindProblem(string name) =>
+        !GroupNames.IsValid(name)
+            ? $"The database name is invalid. Use 1 to {GroupNames.LengthMax} ASCII letters, digits, '_', '-' and '.', "
+                + "starting with a letter or digit."
+        : Reserved.Contains(name, StringComparer.OrdinalIgnoreCase)
+            ? $"The database name '{name}' is reserved, because it is part of libSQL's URLs. Use another name."
+        : null;
+
+#pragma warning disable CA1308 // Valid names are ASCII, and are displayed in lower case.
+    internal static string Normalize(string name) => IsDefault(name) ? Default : name.ToLowerInvariant();
+#pragma warning restore CA1308
+}
