@@ -54,6 +54,12 @@ internal readonly record struct DiskBudget
     /// <summary>The size of the received entries that will be written to the log, and then to the state.</summary>
     internal long IncomingBytes { get; init; }
 
+    /// <summary>The space that this group will take even if it accepts nothing more.</summary>
+    internal long ExpectedBytes => PendingBytes + (2 * IncomingBytes);
+
+    /// <summary>The <see cref="ExpectedBytes"/> of the node's other groups.</summary>
+    internal long OthersBytes { get; init; }
+
     /// <summary>The space of the node's temporary files and backups.</summary>
     internal long BorrowedBytes { get; init; }
 
@@ -98,7 +104,10 @@ internal readonly record struct DiskBudget
 
     /// <summary>The space that writes may take, so that a snapshot still fits afterwards.</summary>
     internal long AvailableBytes =>
-        Math.Min(Unlimited, Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes)) - PendingBytes - KeptBytes;
+        Math.Min(Unlimited, Math.Min(NodeDisk.FreeBytes - Margin, StateDisk.FreeBytes))
+        - PendingBytes
+        - OthersBytes
+        - KeptBytes;
 
     /// <summary>The part of the snapshot's space that a write may use, if it frees as much again.</summary>
     internal long LendableBytes => WrittenBytes is null && !IsInstalling ? SnapshotCost : 0;
@@ -107,7 +116,7 @@ internal readonly record struct DiskBudget
 
     private long ReserveMin => Math.Min(Reserve, 3 * Margin);
 
-    private long Headroom => FreeBytes - PendingBytes - (2 * IncomingBytes) - KeptBytes;
+    private long Headroom => FreeBytes - ExpectedBytes - OthersBytes - KeptBytes;
 
     // A download takes the place of the next snapshot. A restore writes the new state beside the old one, whose space
     // then goes to the next snapshot.

@@ -25,6 +25,9 @@ internal sealed class DiskGovernor(
 
     private const long RetainedLogBytesMax = 4L << 30;
 
+    // This many groups stay below SharedLogBytesMax by their own snapshots, unless their states are large.
+    private const int FewGroups = 16;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MeasurementAgeMax = TimeSpan.FromMilliseconds(50);
 
@@ -92,6 +95,15 @@ internal sealed class DiskGovernor(
     internal bool MayRetainLog =>
         log.DiskBytes <= RetainedLogBytesMax
         && (_pressure != DiskPressure.Urgent || log.DiskBytes <= Volatile.Read(ref _freeBytes) / 4);
+
+    /// <summary>The size of the log above which many groups must keep to their <see cref="LogShare"/>.</summary>
+    internal long SharedLogBytesMax { get; set; } = RetainedLogBytesMax / 2;
+
+    /// <summary>How much log a group may keep on each side of its snapshot; null while the log is short.</summary>
+    internal long? LogShare =>
+        Ledger.GroupCount is > FewGroups and int groups && log.DiskBytes > SharedLogBytesMax
+            ? SharedLogBytesMax / 4 / groups
+            : null;
 
     /// <summary>Whether any group is taking a snapshot to free space.</summary>
     internal bool HasLeases => Volatile.Read(ref _leases) > 0;
@@ -191,6 +203,11 @@ internal sealed class DiskGovernor(
             _leasedBytes -= bytes;
             _leases--;
         }
+
+        if (LogShare is not null)
+        {
+            wakeGroups();
+        }
     }
 
     /// <summary>Cancels the oldest backup, outside the caller's turn.</summary>
@@ -201,7 +218,7 @@ internal sealed class DiskGovernor(
         Checking?.Invoke();
         Watch.TestIfIdle();
         long free = Measure(deadlines.Now).FreeBytes;
-        if (Math.Abs(free - _freeAtWake) >= log.SegmentBytes)
+        if (Math.Abs(free - _freeAtWake) >= log.SegmentBytes || LogShare is not null)
         {
             _freeAtWake = free;
             wakeGroups();

@@ -7,10 +7,22 @@ internal sealed class DiskLedger
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<GroupId, GroupUsage> _groups = [];
+    private readonly SortedDictionary<GroupId, long> _longLogs = [];
     private readonly List<BackupLease> _backups = [];
     private (GroupId Group, long Cost) _largest;
     private long _temporaryBytes;
     private long _backupBytes;
+    private long _admittedBytes;
+    private long _expectedBytes;
+    private volatile int _groupCount;
+
+    internal int GroupCount => _groupCount;
+
+    /// <summary>The space of the writes that the groups have admitted as leaders, but not applied yet.</summary>
+    internal long AdmittedBytes => Volatile.Read(ref _admittedBytes);
+
+    /// <summary>The sum of the groups' <see cref="DiskBudget.ExpectedBytes"/>.</summary>
+    internal long ExpectedBytes => Volatile.Read(ref _expectedBytes);
 
     /// <summary>The size of the files of sorts, transactions, results, executions and uploads.</summary>
     internal long TemporaryBytes => Volatile.Read(ref _temporaryBytes);
@@ -20,6 +32,29 @@ internal sealed class DiskLedger
 
     /// <summary>Records that temporary files have grown, or have shrunk if the amount is negative.</summary>
     internal void AddTemporary(long bytes) => Interlocked.Add(ref _temporaryBytes, bytes);
+
+    /// <summary>Records a change of the space that a group is about to take.</summary>
+    internal void AddPromised(long admittedBytes, long expectedBytes)
+    {
+        Interlocked.Add(ref _admittedBytes, admittedBytes);
+        Interlocked.Add(ref _expectedBytes, expectedBytes);
+    }
+
+    /// <summary>Records how much log a group offers to free, and returns whether no group offers more.</summary>
+    internal bool OfferLog(GroupId group, long bytes)
+    {
+        lock (_gate)
+        {
+            if (bytes == 0)
+            {
+                _longLogs.Remove(group);
+                return false;
+            }
+
+            _longLogs[group] = bytes;
+            return bytes == _longLogs.Values.Max();
+        }
+    }
 
     /// <summary>Records a group's usage, or forgets the group if the usage is null.</summary>
     internal void Record(GroupId group, GroupUsage? usage)
@@ -33,8 +68,10 @@ internal sealed class DiskLedger
             else
             {
                 _groups.Remove(group);
+                _longLogs.Remove(group);
             }
 
+            _groupCount = _groups.Count;
             long cost = usage?.SnapshotCost ?? 0;
             if (cost >= _largest.Cost)
             {

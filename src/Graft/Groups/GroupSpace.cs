@@ -31,6 +31,7 @@ internal sealed class GroupSpace
     private readonly IExecutingStateMachine? _executing;
     private readonly SpaceReclaimer _reclaimer;
     private readonly GroupInbox _inbox;
+    private readonly PromisedSpace _promised;
 
     // The backups, uploads and downloads that wait for space.
     private readonly List<(long Bytes, Instant Since, TaskCompletionSource Done)> _waiters = [];
@@ -49,7 +50,7 @@ internal sealed class GroupSpace
         (_apply, _snapshots, _deferral) = (path.Apply, path.Snapshots, path.Deferral);
         (_machine, _executing) = (path.Applier.OnDisk, path.Applier.OnDisk as IExecutingStateMachine);
         _reclaimer = new SpaceReclaimer(_governor, _group, _core, _log, _apply, _snapshots, _machine);
-        _inbox = path.Inbox;
+        (_inbox, _promised) = (path.Inbox, new PromisedSpace(_governor.Ledger));
         Limit = new GrowthLimit(_governor, _group, _core, _machine);
         Quorum = new QuorumSpace(_group, _core, path.Services.Peers, _inbox);
         _machine?.AttachDisk(
@@ -141,12 +142,19 @@ internal sealed class GroupSpace
     /// <summary>Returns the space that is left after the admitted writes.</summary>
     internal SpaceReport Report(Instant now) =>
         new(
-            _budget.AvailableBytes - Admitted.Bytes,
+            _budget.AvailableBytes - Admitted.Bytes - _promised.AdmittedByOthers,
             _budget.LendableBytes,
             Limit.StateBytesMax,
             IsFull: false,
-            _reclaimer.ExpectsSpace(now)
+            _reclaimer.ExpectsSpace(now) || _promised.AdmittedByOthers > 0
         );
+
+    /// <summary>Reserves space for an execution's effects until they are applied.</summary>
+    internal void Admit(ExecutionId id, long bytes, long growthBytes)
+    {
+        Admitted.Add(id, bytes, growthBytes);
+        PublishPromised();
+    }
 
     /// <summary>Responds to a leader that has a write to admit, and starts reclaiming if that doesn't fit.</summary>
     internal SpaceReport ReportToLeader(in SpaceNeed need, Instant now)
@@ -202,13 +210,18 @@ internal sealed class GroupSpace
     internal string ExplainUsage() => _governor.Usage?.Explain() ?? "";
 
     /// <summary>Releases the space of admitted effects. Call when they have been applied or never will be.</summary>
-    internal void ForgetAdmitted() => Admitted.Clear();
+    internal void ForgetAdmitted()
+    {
+        Admitted.Clear();
+        PublishPromised();
+    }
 
     /// <summary>Called when the group stops on this node.</summary>
     internal void Close()
     {
         ReportPressure(DiskPressure.None);
         _reclaimer.EndLease();
+        _promised.Close();
         _governor.Ledger.Record(_group, null);
         _waiters.ForEach(static waiter => waiter.Done.TrySetResult());
     }
@@ -228,6 +241,8 @@ internal sealed class GroupSpace
         _unappliedBytes = _governor.Log.TryMeasure(_group, _apply.Applied, _core.CommitIndex) ?? _unappliedBytes;
         return (isRestoring || _unappliedBytes > 0) && !_budget.CanLend(2 * _unappliedBytes);
     }
+
+    private void PublishPromised() => _promised.Set(Admitted.Bytes, _budget.ExpectedBytes);
 
     private void PublishLimit(Instant now) =>
         _deferral.SetAtCapacity(
@@ -324,7 +339,9 @@ internal sealed class GroupSpace
             RestoreBytes = _apply.RestoreBytesLeft,
             IncomingBytes = _core.Role == Role.Follower ? _log.CountUnstoredBytes() : 0,
             BorrowedBytes = _governor.Ledger.TemporaryBytes + _governor.Ledger.BackupBytes,
+            OthersBytes = _promised.ExpectedByOthers,
         };
+        PublishPromised();
         bool isInFlux = written is not null || _apply.IsStaging || _apply.IsRestoring || _core.IsReceivingSnapshot;
         Limit.Update(_budget, _snapshots.OlderBytes, isInFlux, now);
     }

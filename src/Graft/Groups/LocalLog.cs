@@ -341,6 +341,7 @@ internal sealed class LocalLog : ILogCompletion, IEntrySource
                 : Math.Min(_settings.TrailingEntries, last.Value);
 
         long bytes = _settings.TrailingBytesMax(snapshot.Bytes, _apply.ReplicatesEffects);
+        bytes = Math.Min(bytes, _services.Disk.LogShare ?? bytes);
         LogIndex sizeLimit = _lengths.Back(
             last,
             pressure == DiskPressure.None ? bytes : Math.Min(bytes, _services.Log.SegmentBytes / 2)

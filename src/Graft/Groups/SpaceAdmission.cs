@@ -133,7 +133,7 @@ internal sealed class SpaceAdmission(
             return false;
         }
 
-        admitted.Add(job.Id, need.Bytes, growth);
+        space.Admit(job.Id, need.Bytes, growth);
         space.Quorum.Spend(need.Bytes);
         return true;
     }

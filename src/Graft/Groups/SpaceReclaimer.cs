@@ -76,6 +76,11 @@ internal sealed class SpaceReclaimer(
         _pressure = governor.Pressure;
         _cancelReadersAt =
             _pressure == DiskPressure.Urgent ? Instant.Earlier(_cancelReadersAt, now + ReaderGrace) : Instant.Never;
+        if (_pressure == DiskPressure.None && log.Failure is null && governor.LogShare is { } share)
+        {
+            ShortenLog(budget, share, budget.FreeBytes - admittedBytes, now);
+        }
+
         if (_pressure == DiskPressure.None || (now < _passAt && _pressure <= before) || log.Failure is not null)
         {
             return;
@@ -128,6 +133,25 @@ internal sealed class SpaceReclaimer(
         }
     }
 
+    // One group at a time takes a snapshot, the one with the longest log first.
+    private void ShortenLog(in DiskBudget budget, long share, long freeBytes, Instant now)
+    {
+        TryCompact(now);
+        long bytes = budget.BytesSinceSnapshot;
+        bool isDue = bytes > Math.Max(share, budget.SnapshotBytes / 2) && !snapshots.IsBusy && now >= _snapshotAt;
+        if (governor.Ledger.OfferLog(group, isDue ? bytes : 0) && !governor.HasLeases)
+        {
+            governor.Ledger.OfferLog(group, 0);
+            if (governor.TryLease(budget.SnapshotCost, freeBytes))
+            {
+                BeginSnapshot(budget);
+            }
+
+            // A group that can't take a snapshot must not keep the others waiting.
+            _snapshotAt = IsTakingSnapshot ? now : now + RetryMax;
+        }
+    }
+
     private bool TryCompact(Instant now)
     {
         LogIndex before = core.Log.Base.Index;
@@ -175,12 +199,17 @@ internal sealed class SpaceReclaimer(
         )
         {
             _sizing = (false, now + SizingPause);
-            _lease = (budget.SnapshotCost, snapshots.Newest);
-            snapshots.Begin();
-            if (!snapshots.IsInProgress)
-            {
-                EndLease();
-            }
+            BeginSnapshot(budget);
+        }
+    }
+
+    private void BeginSnapshot(in DiskBudget budget)
+    {
+        _lease = (budget.SnapshotCost, snapshots.Newest);
+        snapshots.Begin();
+        if (!snapshots.IsInProgress)
+        {
+            EndLease();
         }
     }
 }
