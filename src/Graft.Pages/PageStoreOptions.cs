@@ -33,5 +33,12 @@ internal sealed record PageStoreOptions
     internal long ScrubBytesPerSecond { get; init; } = 16 << 20;
 
     /// <summary>The amount of uncommitted pages kept in memory. More pages are spilled to the journal.</summary>
-    internal int DirtyBytesMax { get; init; } = 4 << 20;
+    internal int DirtyBytesMax
+    {
+        get => Shared is null ? field : Math.Min(field, SharedPageBudget.OwnBytes);
+        init;
+    } = 4 << 20;
+
+    /// <summary>The budget of a store that is one of many. It replaces <see cref="CacheBytes"/>.</summary>
+    internal SharedPageBudget? Shared { get; init; }
 }

@@ -9,6 +9,9 @@ internal sealed class StoreMaintenance : IDisposable
 {
     // Releasing a pin wakes nobody, to stay cheap, so the thread looks for work at this interval.
     private const int TickMilliseconds = 1000;
+
+    // The interval for a store that is one of many, while it has nothing to fold or scrub.
+    private const int IdleTickMilliseconds = 10_000;
     private const long ScrubPauseMilliseconds = 60 * 60 * 1000;
 
     private readonly StoreParts _parts;
@@ -162,7 +165,7 @@ internal sealed class StoreMaintenance : IDisposable
         long scrubAt = scrubBytes > 0 ? Environment.TickCount64 + ScrubPauseMilliseconds : long.MaxValue;
         try
         {
-            while (WaitForWork())
+            while (WaitForWork(scrubAt))
             {
                 RunOnce();
                 if (Interlocked.Exchange(ref _isScrubDue, false) && scrubBytes > 0)
@@ -171,7 +174,8 @@ internal sealed class StoreMaintenance : IDisposable
                     scrubAt = 0;
                 }
 
-                if (Environment.TickCount64 >= scrubAt)
+                long now = Environment.TickCount64;
+                if (now >= scrubAt && _parts.Options.Shared?.TryScrub(now, now + TickMilliseconds) != false)
                 {
                     long pause = Scrubber.Step(scrubBytes) ? ScrubPauseMilliseconds : TickMilliseconds;
                     scrubAt = Environment.TickCount64 + pause;
@@ -187,13 +191,17 @@ internal sealed class StoreMaintenance : IDisposable
         }
     }
 
-    private bool WaitForWork()
+    private bool WaitForWork(long scrubAt)
     {
+        bool isIdle =
+            _parts.Options.Shared is not null
+            && _parts.Index.ClosedBytes + _parts.Generations.RetiredBytes < _parts.Options.FoldBytes
+            && scrubAt > Environment.TickCount64 + TickMilliseconds;
         lock (_signal)
         {
             if (!_isSignaled)
             {
-                Monitor.Wait(_signal, TickMilliseconds);
+                Monitor.Wait(_signal, isIdle ? IdleTickMilliseconds : TickMilliseconds);
             }
 
             _isSignaled = false;

@@ -34,9 +34,15 @@ internal sealed class PageOverlay : IPageFile, IPageChanges, IDisposable
     /// <param name="source">The underlying file. It must stay readable until it is replaced by a rebase.</param>
     /// <param name="newScratch">Creates a file for the pages beyond the memory limit.</param>
     /// <param name="memoryBytesMax">The memory limit for the pages of all layers.</param>
-    internal PageOverlay(IPageSource source, Func<IScratchFile> newScratch, long memoryBytesMax)
+    /// <param name="shared">A further limit that applies to many overlays together, or null.</param>
+    internal PageOverlay(
+        IPageSource source,
+        Func<IScratchFile> newScratch,
+        long memoryBytesMax,
+        SharedPageBudget? shared = null
+    )
     {
-        _pool = new PagePool(source.PageSize, newScratch, memoryBytesMax);
+        _pool = new PagePool(source.PageSize, newScratch, memoryBytesMax, shared);
         _sealed = new SealedLayers(source, _pool);
         OpenLayer();
     }

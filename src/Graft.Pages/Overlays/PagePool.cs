@@ -1,7 +1,12 @@
 namespace Graft.Pages;
 
 /// <summary>Stores copies of pages in reusable buffers up to a memory limit, and in a scratch file beyond.</summary>
-internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long memoryBytesMax) : IDisposable
+internal sealed class PagePool(
+    int pageSize,
+    Func<IScratchFile> newScratch,
+    long memoryBytesMax,
+    SharedPageBudget? shared
+) : IDisposable
 {
     // An empty pool keeps this much memory for reuse.
     private const int IdleBytesMax = 4 << 20;
@@ -11,6 +16,7 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
     private readonly Stack<int> _freeInFile = new();
     private IScratchFile? _file;
     private int _slotsInFile;
+    private long _sharedBytes;
 
     /// <summary>The size of all stored copies.</summary>
     internal long Bytes => (long)(_buffers.Count - _freeBuffers.Count + _slotsInFile - _freeInFile.Count) * pageSize;
@@ -18,6 +24,7 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
     public void Dispose()
     {
         CloseFile();
+        ReleaseShared();
         _buffers.Clear();
         _freeBuffers.Clear();
     }
@@ -29,7 +36,7 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
         ulong hash = PageHash.Of(page, bytes);
         if (!_freeBuffers.TryPop(out int slot))
         {
-            if ((_buffers.Count + 1L) * pageSize > memoryBytesMax)
+            if ((_buffers.Count + 1L) * pageSize > memoryBytesMax || !TryTakeShared())
             {
                 return new PageCopy(~Spill(bytes), hash);
             }
@@ -73,9 +80,10 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
         }
 
         _freeBuffers.Push(copy.Slot);
-        int idleMax = IdleBytesMax / pageSize;
+        int idleMax = (shared is null ? IdleBytesMax : SharedPageBudget.OwnBytes) / pageSize;
         if (_freeBuffers.Count == _buffers.Count && _buffers.Count > idleMax)
         {
+            ReleaseShared();
             _buffers.RemoveRange(idleMax, _buffers.Count - idleMax);
             _freeBuffers.Clear();
             for (int slot = 0; slot < idleMax; slot++)
@@ -83,6 +91,24 @@ internal sealed class PagePool(int pageSize, Func<IScratchFile> newScratch, long
                 _freeBuffers.Push(slot);
             }
         }
+    }
+
+    private bool TryTakeShared()
+    {
+        if (shared is null || _buffers.Count < SharedPageBudget.OwnBytes / pageSize)
+        {
+            return true;
+        }
+
+        bool fits = shared.TryTake(pageSize);
+        _sharedBytes += fits ? pageSize : 0;
+        return fits;
+    }
+
+    private void ReleaseShared()
+    {
+        shared?.Release(_sharedBytes);
+        _sharedBytes = 0;
     }
 
     private int Spill(ReadOnlySpan<byte> bytes)

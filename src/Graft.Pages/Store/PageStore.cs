@@ -354,7 +354,7 @@ internal sealed class PageStore : IDisposable
             directory.Retry(flusher.Flush);
             StoreSetup.DeleteUnused(directory, index, last.State);
 
-            var cache = new PageCache(options.CacheBytes);
+            var cache = new PageCache(options.Shared?.Cache ?? new CacheSlots(options.CacheBytes));
             var reader = new PageReader(directory, health, index, cache);
             Generation[] current = Array.ConvertAll(last.State.Files, file => generations.Find(file.Generation)!);
             var versions = new VersionList(new PageVersion(last.State, current, reader), options.RetainedBytesMax);

@@ -1,4 +1,4 @@
-using System.Numerics;
+using Slot = Graft.Pages.CacheSlots.Slot;
 
 namespace Graft.Pages;
 
@@ -7,12 +7,12 @@ namespace Graft.Pages;
 /// Each page maps to one slot, so a new version of a page takes the place of the old one. A slot is a sequence lock: a
 /// reader that overlaps with a write reports a miss, and a writer that overlaps with another gives way.
 /// </remarks>
-internal sealed class PageCache(long bytesPerPageSize)
+internal sealed class PageCache(CacheSlots slots)
 {
-    private readonly Slot[]?[] _tables = new Slot[]?[17];
+    private readonly uint _owner = slots.AddOwner();
     private long _bytes;
 
-    /// <summary>The size of the cached pages.</summary>
+    /// <summary>The memory that this cache has allocated for pages.</summary>
     internal long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Copies a page if the cache holds the contents that a link identifies.</summary>
@@ -24,6 +24,7 @@ internal sealed class PageCache(long bytesPerPageSize)
             (sequence & 1) != 0
             || slot.Link != link
             || slot.Page != page
+            || slot.Owner != _owner
             || slot.Generation != generation.Number
             || slot.Bytes is not { } bytes
         )
@@ -52,28 +53,14 @@ internal sealed class PageCache(long bytesPerPageSize)
         }
 
         bytes.CopyTo(slot.Bytes);
-        (slot.Generation, slot.Page, slot.Link) = (generation.Number, page, link);
+        (slot.Owner, slot.Generation, slot.Page, slot.Link) = (_owner, generation.Number, page, link);
         Volatile.Write(ref slot.Sequence, sequence + 2);
     }
 
-    private ref Slot SlotOf(Generation generation, uint page)
-    {
-        ref Slot[]? table = ref _tables[BitOperations.Log2((uint)generation.PageSize)];
-        if (Volatile.Read(ref table) is null)
-        {
-            Interlocked.CompareExchange(ref table, new Slot[Math.Max(1, bytesPerPageSize / generation.PageSize)], null);
-        }
-
-        // Consecutive pages take consecutive slots. The multiplier keeps the first pages of different files apart.
-        return ref table![unchecked(((uint)generation.Number * 0x9E3779B1) + page) % (uint)table.Length];
-    }
-
-    private struct Slot
-    {
-        internal long Sequence;
-        internal ulong Generation;
-        internal ulong Link;
-        internal byte[]? Bytes;
-        internal uint Page;
-    }
+    // Consecutive pages take consecutive slots. The multipliers keep the first pages of different files apart.
+    private ref Slot SlotOf(Generation generation, uint page) =>
+        ref slots.At(
+            generation.PageSize,
+            unchecked(((uint)generation.Number * 0x9E3779B1) + (_owner * 0x85EBCA6B) + page)
+        );
 }
